@@ -21,7 +21,7 @@ use krescue::testing::engine::{FactsRequest, read_cluster_facts};
 use krescue::testing::format::mirror_record::{MirrorCheckpoint, OffsetSync};
 use krescue::testing::format::record::NewRecord;
 use krescue::testing::format::record_batch::{BatchHeader, HEADER_LEN, encode_batch};
-use krescue::testing::mirror::Thinning;
+use krescue::testing::mirror::SyncThinning;
 
 const SYNCS: i32 = 1_000_000;
 const CHECKPOINTS: i32 = 100_000;
@@ -72,7 +72,7 @@ fn read(dirs: &[PathBuf]) -> Duration {
         log_dirs: dirs,
         host: "bench",
         now: Timestamp(0),
-        thinning: Thinning::Cursor,
+        thinning: SyncThinning::Cursor,
         counter: &counter,
     };
     let start = Instant::now();

@@ -46,9 +46,9 @@ fn main() {
         let mut fold = ImageFold::new();
         for batch in &batches {
             let (batch, _) = UncheckedBatch::split_first(batch).unwrap();
-            fold.snapshot_batch(&batch.check_crc().unwrap());
+            fold.apply_snapshot_batch(&batch.check_crc().unwrap());
         }
-        fold.finish()
+        fold.into_image()
     });
     let rate = bytes as f64 / took.as_secs_f64() / 1e6;
     println!("image of {} MiB of a snapshot: {took:?}, {rate:.0} MB/s", bytes >> 20);

@@ -31,12 +31,12 @@ fn round(log: &str) -> usize {
     let mut read = 0;
     while read < SIZE {
         for piece in log.as_bytes().chunks(1 << 20) {
-            reader.feed(piece, |event| boots.take(event));
+            reader.feed(piece, |event| boots.add_event(event));
             read += piece.len();
         }
     }
     let ms = usize::try_from(began.elapsed().as_millis()).unwrap();
-    assert!(boots.last().unwrap().logs().0 > 0);
+    assert!(boots.last().unwrap().partitions_done_and_total().0 > 0);
     read / 1000 / ms.max(1)
 }
 

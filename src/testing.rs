@@ -28,8 +28,8 @@ pub mod dashboard {
     pub use crate::dashboard::panes::segments::state::facts::RetentionFacts;
     pub use crate::dashboard::panes::volumes::state::VolumesView;
     pub use crate::dashboard::run::terminal::Screen;
-    pub use crate::dashboard::screen::root::{Appearance, Charset, Root};
-    pub use crate::dashboard::state::{ScreenSource, Setup, State};
+    pub use crate::dashboard::screen::root::{Appearance, Charset, ScreenRoot};
+    pub use crate::dashboard::state::{ScreenSource, SessionSetup, State};
     pub use crate::dashboard::update::handle;
     pub use crate::present::offline::request::Request;
 }
@@ -205,8 +205,8 @@ pub mod log {
 
 pub mod metadata {
     pub use crate::metadata::{
-        CleanupPolicy, ConfigLevels, ConfigSource, FoldFinding, FoldedDir, FollowedDir, ImageFold, LogConfig,
-        LogConfigValue, MetadataImage, fold_dir,
+        CleanupPolicy, ConfigLevels, ConfigSource, FoldAnomaly, FoldedMetadata, ImageFold, IncrementalFold, LogConfig,
+        LogConfigValue, MetadataImage, fold_metadata_dir,
     };
 }
 
@@ -217,22 +217,22 @@ pub mod mirror {
     pub use crate::mirror::known_flows::known_flows;
     pub use crate::mirror::lint::{LintReport, lint};
     pub use crate::mirror::policy::ReplicationPolicy;
-    pub use crate::mirror::promote::checklist;
+    pub use crate::mirror::promote::promotion_checklist;
     pub use crate::mirror::properties::ConfigValue;
     pub use crate::mirror::syncs::SyncsFacts;
     pub use crate::mirror::translate::translate;
     pub use crate::mirror::{
         AclFact, Acls, CommitFact, ConnectFile, CopyFact, CopyProducer, ExcessFact, Flow, FlowConfigOrigin, FlowName,
-        FlowState, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, Lint, LiveFacts,
+        FlowState, FoldedRecords, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, Lint, LiveFacts,
         MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, MirrorProperties, PositionNote,
-        PositionSource, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason, detail_requests,
-        failover_positions, flow_status, translations,
+        PositionSource, SyncThinning, SyncTranslation, TopicMetadata, TransactionalIds, TranslationReason,
+        detail_requests, failover_positions, flow_status, translate_commits,
     };
 }
 
 pub mod observe {
     pub use crate::observe::supervisor::supervision_of;
-    pub use crate::observe::{MetricsAgent, read_kernel_io_errors, seconds_of, version_of_jar_name};
+    pub use crate::observe::{MetricsAgent, read_kernel_io_errors, span_seconds, version_of_jar_name};
 
     pub mod cluster {
         pub use crate::observe::cluster::{ClusterSample, ReplicaMeter};
@@ -243,7 +243,7 @@ pub mod observe {
     }
 
     pub mod server_log {
-        pub use crate::observe::server_log::exception::cause;
+        pub use crate::observe::server_log::exception::exception_in_line;
         pub use crate::observe::server_log::line::LogLine;
         pub use crate::observe::server_log::{
             LoggedStartup, LoggedStartups, ServerLogReader, StartupEnd, StartupEvent, TimedEvent,

@@ -14,7 +14,7 @@ use krescue::plan::{PartitionPlan, RecoveryPlan};
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
 use krescue::testing::client::PartitionMetadata;
 use krescue::testing::dashboard::{
-    Appearance, Charset, Event, RetentionFacts, Root, ScreenSource, Setup, State, Theme, handle,
+    Appearance, Charset, Event, RetentionFacts, ScreenRoot, ScreenSource, SessionSetup, State, Theme, handle,
 };
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::{survey_all, volume_facts};
@@ -45,21 +45,21 @@ const DAY_MS: i64 = 86_400_000;
 /// The state and the panes of a dashboard, without a terminal.
 pub(crate) struct Screen {
     state: State,
-    root: Root,
+    root: ScreenRoot,
 }
 
 impl Screen {
     pub(crate) fn new() -> Self {
-        let setup = Setup {
-            host: "bench".to_owned(),
+        let setup = SessionSetup {
+            host_name: "bench".to_owned(),
             zone: jiff::tz::TimeZone::UTC,
-            forbidden: None,
-            subject: ScreenSource::Host,
-            armed: false,
+            read_only_reason: None,
+            source: ScreenSource::Host,
+            starts_in_write_mode: false,
             now: NOW,
         };
-        let look = Appearance { theme: Theme::built_in(true), charset: Charset::Unicode, log_times: true };
-        Self { state: State::new(setup), root: Root::new(look) }
+        let look = Appearance { theme: Theme::built_in(true), charset: Charset::Unicode, shows_event_times: true };
+        Self { state: State::new(setup), root: ScreenRoot::new(look) }
     }
 
     pub(crate) fn event(&mut self, event: Event) {
@@ -79,7 +79,7 @@ impl Screen {
         let area = Rect::new(0, 0, width, height);
         let mut buffer = Buffer::empty(area);
         let begin = Instant::now();
-        self.state.refresh();
+        self.state.refresh_tables();
         self.root.render(&self.state, area, &mut buffer);
         begin.elapsed()
     }
@@ -101,12 +101,12 @@ pub(crate) fn run(dirs: &[PathBuf]) {
     let events: Vec<JobEvent> = planning.events().iter().collect();
     let plan = Arc::new(planning.join().unwrap().plan);
     let mut screen = Screen::new();
-    screen.event(Event::Opened(Box::new(broker())));
+    screen.event(Event::BrokerOpened(Box::new(broker())));
     let arrivals = [
-        ("listing", Event::Listed(listing(&plan))),
-        ("retention facts", Event::Retention(Ok(Arc::new(retention(&plan))))),
-        ("volumes", Event::Volumes(Ok(Arc::new(volumes(dirs))))),
-        ("cluster sample", Event::Cluster(Box::new(cluster()))),
+        ("listing", Event::LogDirsListed(listing(&plan))),
+        ("retention facts", Event::RetentionRead(Ok(Arc::new(retention(&plan))))),
+        ("volumes", Event::VolumesMeasured(Ok(Arc::new(volumes(dirs))))),
+        ("cluster sample", Event::ClusterSampled(Box::new(cluster()))),
     ];
     for (what, event) in arrivals {
         let begin = Instant::now();
@@ -136,7 +136,7 @@ fn scan(screen: &mut Screen, pane: &str, events: &[JobEvent], plan: &Arc<Recover
     for burst in events.chunks(events.len().div_ceil(SCAN_FRAMES)) {
         let begin = Instant::now();
         for event in burst {
-            screen.event(Event::Work(event.clone()));
+            screen.event(Event::WorkReported(event.clone()));
         }
         updates.push(begin.elapsed());
         frames.push(screen.frame(SIZES[1]));
@@ -231,8 +231,8 @@ fn retention(plan: &RecoveryPlan) -> RetentionFacts {
         settings_source: "bench".to_owned(),
         settings: Arc::default(),
         sources: FactSources::default(),
-        notes: Vec::new(),
-        at: NOW,
+        warnings: Vec::new(),
+        read_at: NOW,
     }
 }
 
@@ -265,7 +265,7 @@ fn cluster() -> ClusterFacts {
         is_partial: false,
         node_id: Some(3),
         brokers: vec![(1, None), (2, None)],
-        rows: ReplicaMeter::default().take(&sample),
+        rows: ReplicaMeter::default().add_sample(&sample),
         forecasts: BTreeMap::new(),
         quorum: None,
         features: BTreeMap::new(),

@@ -9,7 +9,7 @@ use krescue::testing::dashboard::Event;
 use krescue::testing::format::mirror_record::OffsetSync;
 use krescue::testing::mirror::{
     CommitFact, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, MirrorClusterFacts, MirrorFacts,
-    MirrorLogFacts, Thinning, known_flows,
+    MirrorLogFacts, SyncThinning, known_flows,
 };
 use krescue::testing::present::mirror::MirrorState;
 
@@ -27,7 +27,7 @@ pub(crate) fn run() {
     for size in SIZES {
         let mut screen = Screen::new();
         screen.type_keys("6");
-        screen.event(Event::Mirror(Ok(Arc::clone(&world))));
+        screen.event(Event::MirrorRead(Ok(Arc::clone(&world))));
         screen.type_keys(":failover\n");
         let times = screen.frames_after_keys(size);
         println!("mirror {}x{}: {}", size.0, size.1, frame_times(&times));
@@ -47,15 +47,15 @@ fn mirrored() -> MirrorFacts {
         newest_timestamp: Some(NOW),
         content,
     };
-    let mut syncs = InternalTopicContent::new(InternalTopic::OffsetSyncs, Thinning::Cursor);
+    let mut syncs = InternalTopicContent::new(InternalTopic::OffsetSyncs, SyncThinning::Cursor);
     let mut groups = BTreeMap::new();
     let topics = GROUPS / 10;
     let partitions = 10;
     for topic in 0..topics {
         for partition in 0..partitions {
             let name = format!("topic-{topic}");
-            source.put(&name, partition, log(None));
-            target.put(&format!("east.{name}"), partition, log(None));
+            source.add_replica(&name, partition, log(None));
+            target.add_replica(&format!("east.{name}"), partition, log(None));
             let (key, value) =
                 OffsetSync { topic: &name, partition, upstream: Offset(99_000), downstream: Offset(99_000) }.encode();
             syncs.push(&InternalRecord { offset: Offset(0), timestamp: NOW, key: &key, value: Some(&value) });
@@ -78,9 +78,9 @@ fn mirrored() -> MirrorFacts {
     }
     source.live_groups = Some(groups);
     target.live_groups = Some(BTreeMap::new());
-    source.put("mm2-offset-syncs.west.internal", 0, log(Some(syncs)));
-    let checkpoints = InternalTopicContent::new(InternalTopic::Checkpoints, Thinning::Cursor);
-    target.put("east.checkpoints.internal", 0, log(Some(checkpoints)));
+    source.add_replica("mm2-offset-syncs.west.internal", 0, log(Some(syncs)));
+    let checkpoints = InternalTopicContent::new(InternalTopic::Checkpoints, SyncThinning::Cursor);
+    target.add_replica("east.checkpoints.internal", 0, log(Some(checkpoints)));
     MirrorFacts {
         clusters: BTreeMap::from([("east".to_owned(), source), ("west".to_owned(), target)]),
         ..MirrorFacts::default()

@@ -5,19 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::metadata::{MetadataImage, PartitionImage};
-use crate::observe::cluster::{BrokerVolume, InSyncIn, Quorum, ReplicaRow, concerns};
+use crate::observe::cluster::{BrokerVolume, InSyncEstimate, Quorum, ReplicaRow, partition_concerns_broker};
 use crate::plan::TruncationForecast;
 use crate::terms::{Timestamp, TopicPartition};
 
 const MIN_ISR: &str = "min.insync.replicas";
 
+/// The brokers and replicas at one time. Recordings store it, so the field names must not change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ClusterFacts {
     pub at: Timestamp,
     pub took_ms: u64,
     pub requests: u64,
-    /// The origin of the bootstrap list.
+    /// Where the bootstrap servers came from, in words.
     pub found_by: String,
     /// Whether a demo answered this sample.
     #[serde(skip)]
@@ -69,8 +70,8 @@ impl ClusterFacts {
 
     /// Returns the replicas of the partitions that concern this host's broker. The verdict reads only these, because a
     /// partial sample has no others.
-    pub(crate) fn judged_rows(&self) -> impl Iterator<Item = &ReplicaRow> + Clone {
-        self.rows.iter().filter(|row| row.concerns(self.node_id))
+    pub(crate) fn relevant_rows(&self) -> impl Iterator<Item = &ReplicaRow> + Clone {
+        self.rows.iter().filter(|row| row.concerns_broker(self.node_id))
     }
 
     /// Returns what a replica will truncate, if that is known.
@@ -80,7 +81,7 @@ impl ClusterFacts {
     }
 
     /// Returns the ids of the listed or assigned brokers that reported no log dir, in ascending order.
-    pub(crate) fn without_volumes(&self) -> Vec<i32> {
+    pub(crate) fn brokers_without_volumes(&self) -> Vec<i32> {
         let listed = self.brokers.iter().map(|(id, _)| *id);
         let mut ids: BTreeSet<i32> = listed.chain(self.rows.iter().map(|row| row.broker)).collect();
         for volume in &self.volumes {
@@ -90,28 +91,30 @@ impl ClusterFacts {
     }
 
     /// Counts the problems. This walks all rows.
-    pub(crate) fn sums(&self) -> ClusterTotals {
-        self.sums_of(self.rows.iter())
+    pub(crate) fn totals(&self) -> ClusterTotals {
+        self.totals_of(self.rows.iter())
     }
 
-    pub(super) fn sums_of<'a>(&self, rows: impl Iterator<Item = &'a ReplicaRow> + Clone) -> ClusterTotals {
-        let mut sums =
-            ClusterTotals { in_sync_in: InSyncIn::of_all(rows.clone()).seconds(), ..ClusterTotals::default() };
-        let mut last: Option<&TopicPartition> = None;
+    pub(super) fn totals_of<'a>(&self, rows: impl Iterator<Item = &'a ReplicaRow> + Clone) -> ClusterTotals {
+        let mut totals = ClusterTotals {
+            seconds_until_in_sync: InSyncEstimate::worst_of(rows.clone()).seconds(),
+            ..ClusterTotals::default()
+        };
+        let mut previous: Option<&TopicPartition> = None;
         for row in rows {
-            if last != Some(&row.partition) {
-                last = Some(&row.partition);
-                sums.partitions += 1;
-                sums.under_min_isr += u64::from(row.is_under_min_isr() == Some(true));
-                sums.without_leader += u64::from(row.leader.is_none());
+            if previous != Some(&row.partition) {
+                previous = Some(&row.partition);
+                totals.partitions += 1;
+                totals.under_min_isr += u64::from(row.is_under_min_isr() == Some(true));
+                totals.without_leader += u64::from(row.leader.is_none());
             }
-            sums.only_here += u64::from(row.is_only_in_sync() && Some(row.broker) == self.node_id);
-            sums.out_of_sync += u64::from(!row.is_in_sync());
+            totals.only_in_sync_here += u64::from(row.is_only_isr_member() && Some(row.broker) == self.node_id);
+            totals.out_of_sync += u64::from(!row.is_in_sync());
         }
-        sums
+        totals
     }
 
-    /// Returns the state as a sample without offsets, dated by the last metadata record. With a broker in `focus`, it
+    /// Returns `image` as a sample without offsets, dated by its last metadata record. With a broker in `focus`, it
     /// has only the partitions that concern that broker. `node_id` is the id of this host's broker.
     pub(crate) fn of_image(image: &MetadataImage, focus: Option<i32>, node_id: Option<i32>) -> Self {
         let mut rows = Vec::new();
@@ -121,7 +124,7 @@ impl ClusterFacts {
             let min_isr = min_isr.or_else(|| image.broker_config(None, MIN_ISR));
             let min_isr: Option<usize> = min_isr.and_then(|text| text.parse().ok());
             for (number, partition) in topic.partitions.numbered() {
-                if !concerns(focus, &partition.replicas, partition.leader) {
+                if !partition_concerns_broker(focus, &partition.replicas, partition.leader) {
                     is_partial = true;
                     continue;
                 }
@@ -194,9 +197,9 @@ pub struct ClusterTotals {
     pub under_min_isr: u64,
     pub without_leader: u64,
     /// Partitions whose only in-sync replica is on this host.
-    pub only_here: u64,
+    pub only_in_sync_here: u64,
     /// The seconds until the last replica is in sync, or `None` if one of them has no estimate.
-    pub in_sync_in: Option<u64>,
+    pub seconds_until_in_sync: Option<u64>,
 }
 
 /// Returns a replica with its assignment and without measurements.
@@ -227,7 +230,7 @@ fn stored_row(partition: TopicPartition, broker: i32, image: &PartitionImage, mi
         records_per_s: None,
         bytes_per_s: None,
         leader_records_per_s: None,
-        in_sync_in: if image.isr.contains(&broker) { InSyncIn::Now } else { InSyncIn::Unknown },
+        in_sync_in: if image.isr.contains(&broker) { InSyncEstimate::Now } else { InSyncEstimate::Unknown },
         causes: Vec::new(),
     }
 }

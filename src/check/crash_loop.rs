@@ -1,18 +1,18 @@
 //! Detects crash loops, predicts a kill of the current startup, and compares waiting with an offline recovery.
 //!
 //! A *limit* here is whatever kills a slow startup: a systemd timeout, a Kubernetes probe or a lack of memory. Kafka
-//! then begins its log recovery anew. An *offline recovery* is `krescue recover` on the stopped broker.
+//! then begins its log recovery again. An *offline recovery* is `krescue recover` on the stopped broker.
 
+use crate::format::quantity::{duration_text, plural_text};
 use crate::observe::server_log::{StartupEnd, StartupPhase};
 use crate::observe::{StartupAttempt, StartupHistory, StartupReport, TimeEstimate};
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::terms::{CommandLine, Timestamp, shell};
 
-use crate::format::quantity::{duration_text, plural_text};
-
 const LABEL: &str = "CRASH LOOP: ";
+const MIN_LOOP_FAILURES: usize = 2;
 /// The recommended limit, as a multiple of the startup time.
-const MARGIN: u64 = 2;
+const LIMIT_FACTOR: u64 = 2;
 /// The assumed seconds for a shutdown plus a startup that recovers nothing.
 const RESTART_S: u64 = 60;
 /// Startups whose durations differ by at most this percentage were killed by the same limit.
@@ -22,19 +22,18 @@ const JVM_START_MS: u64 = 10_000;
 const MORE_MEMORY: &str = "the memory limit (MemoryMax=, resources.limits.memory), or lower the heap (KAFKA_HEAP_OPTS)";
 /// The assumed read rate of a log dir's disk, in bytes per second.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole, positive constant")]
-const DISK_RATE: u64 = ASSUMED_RATES.disk as u64;
+const DISK_RATE: u64 = ASSUMED_RATES.disk_rate as u64;
 
-/// What is known about the current startup.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ForecastInput<'a> {
     /// The earlier startups and the supervisor.
     pub history: &'a StartupHistory,
     pub began: Option<Timestamp>,
     pub now: Timestamp,
-    /// The time left; `None` if it is unknown.
-    pub left: Option<TimeEstimate>,
+    /// The time that Kafka still needs to load its partitions, if that is known.
+    pub time_left: Option<TimeEstimate>,
     /// The seconds that krescue needs to read the same data, and the basis of that estimate.
-    pub offline: Option<(u64, Basis)>,
+    pub offline_read_estimate: Option<(u64, ReadRateBasis)>,
 }
 
 impl<'a> ForecastInput<'a> {
@@ -44,25 +43,26 @@ impl<'a> ForecastInput<'a> {
             history,
             began: report.began,
             now: report.at,
-            left: if is_loading { report.progress.and_then(|progress| progress.left) } else { None },
-            offline: offline(report, reads),
+            time_left: if is_loading { report.progress.and_then(|progress| progress.left) } else { None },
+            offline_read_estimate: estimate_offline_seconds(report, reads),
         }
     }
 
     /// Returns the seconds that Kafka still needs and those of an offline recovery, if a stop ends the outage sooner.
     ///
     /// A stop discards Kafka's progress, so it must win even against the best rate that Kafka has had.
-    pub(crate) fn gain_of_stop(&self) -> Option<(u64, u64)> {
+    pub(crate) fn seconds_if_stop_is_faster(&self) -> Option<(u64, u64)> {
         let seconds = |ms: i64| Some(u64::try_from(ms).ok()?.div_ceil(1000));
-        let offline = self.offline?.0.saturating_add(RESTART_S);
-        let left = self.left?;
+        let (reading_s, _) = self.offline_read_estimate?;
+        let offline = reading_s.saturating_add(RESTART_S);
+        let left = self.time_left?;
         (offline < seconds(left.least_ms)?).then_some((seconds(left.likely_ms)?, offline))
     }
 }
 
 /// The basis of the estimate for an offline recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Basis {
+pub(crate) enum ReadRateBasis {
     /// krescue has read batches here.
     Measured,
     /// It is at least as fast as the broker.
@@ -75,30 +75,30 @@ pub(crate) enum Basis {
 pub(crate) struct StartupForecast {
     /// The crash loop, as a sentence; `None` if there is none.
     pub crash_loop: Option<String>,
-    /// The kill that will end this startup before it finishes.
-    pub killed: Option<Kill>,
-    /// The kill that may end it, if the time left is unknown.
-    pub limit: Option<Kill>,
+    /// The kill that will end this startup at its current rate.
+    pub certain_kill: Option<PredictedKill>,
+    /// The kill that may end this startup, if the time left is unknown.
+    pub possible_kill: Option<PredictedKill>,
     pub advice: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Kill {
+pub(crate) struct PredictedKill {
     pub at: Timestamp,
     /// What kills the broker, and its limit.
-    pub who: String,
-    /// The limit to raise, and its new value.
-    pub raise: String,
+    pub cause: String,
+    /// The limit to raise and its new value, as the words that follow "raise".
+    pub limit_to_raise: String,
 }
 
 /// Returns the forecast for a startup that is in progress or has just ended.
-pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> StartupForecast {
-    let killed = kill(prospect);
+pub(crate) fn forecast(input: &ForecastInput<'_>) -> StartupForecast {
+    let kill = certain_kill(input);
     StartupForecast {
-        crash_loop: crash_loop(prospect, killed.as_ref()).map(|text| format!("{LABEL}{text}")),
-        advice: advice(prospect, killed.as_ref()),
-        limit: possible_kill(prospect),
-        killed,
+        crash_loop: describe_loop(input, kill.as_ref()).map(|text| format!("{LABEL}{text}")),
+        advice: advice(input, kill.as_ref()),
+        possible_kill: possible_kill(input),
+        certain_kill: kill,
     }
 }
 
@@ -111,71 +111,79 @@ pub(crate) struct OfflineReads {
     pub bytes: Option<u64>,
 }
 
-pub(crate) fn forecast_report(
+/// Returns the forecast for `report`. A possible kill is named only while the partitions are loading.
+pub(crate) fn forecast_startup(
     report: &StartupReport,
     history: &StartupHistory,
     reads: OfflineReads,
 ) -> StartupForecast {
     let forecast = forecast(&ForecastInput::of(report, history, reads));
-    if report.phase > StartupPhase::Loading { StartupForecast { limit: None, ..forecast } } else { forecast }
+    if report.phase > StartupPhase::Loading { StartupForecast { possible_kill: None, ..forecast } } else { forecast }
 }
 
-/// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
-pub(crate) fn while_down(history: &StartupHistory) -> Option<String> {
-    failures_in_a_row(history).map(|text| format!("{LABEL}{text}"))
+/// Describes the crash loop of a broker that is down, after the label CRASH LOOP.
+pub(crate) fn labeled_loop_while_down(history: &StartupHistory) -> Option<String> {
+    describe_loop_while_down(history).map(|text| format!("{LABEL}{text}"))
 }
 
-/// Works like [`while_down`], without the label.
-pub(crate) fn failures_in_a_row(history: &StartupHistory) -> Option<String> {
+/// Describes the crash loop of a broker that is down, without the label.
+pub(crate) fn describe_loop_while_down(history: &StartupHistory) -> Option<String> {
     let failed = &history.failed;
-    (failed.len() >= 2).then(|| format!("{} failed startups in a row, {}", failed.len(), ends(failed)))
+    let is_loop = failed.len() >= MIN_LOOP_FAILURES;
+    is_loop.then(|| format!("{} failed startups in a row, {}", failed.len(), describe_failures(failed)))
 }
 
 /// Describes the crash loop that a running startup is part of, without the label.
-pub(crate) fn crash_loop_of(report: &StartupReport, history: &StartupHistory) -> Option<String> {
+pub(crate) fn describe_loop_while_starting(report: &StartupReport, history: &StartupHistory) -> Option<String> {
     let input = ForecastInput::of(report, history, OfflineReads::default());
-    crash_loop(&input, kill(&input).as_ref())
+    describe_loop(&input, certain_kill(&input).as_ref())
 }
 
 /// Returns how many seconds krescue takes to read what it needs. It reads no faster than a disk-bound broker.
-fn offline(report: &StartupReport, reads: OfflineReads) -> Option<(u64, Basis)> {
+fn estimate_offline_seconds(report: &StartupReport, reads: OfflineReads) -> Option<(u64, ReadRateBasis)> {
     let progress = report.progress?;
-    let needed = reads.bytes.unwrap_or(progress.bytes_total);
+    let needed_bytes = reads.bytes.unwrap_or(progress.bytes_total);
     if let Some(rate) = reads.rate {
-        return Some((needed.checked_div(rate)?, Basis::Measured));
+        return Some((needed_bytes.checked_div(rate)?, ReadRateBasis::Measured));
     }
-    let left = progress.bytes_total.saturating_sub(progress.bytes_done);
-    let seconds = u64::try_from(progress.left?.likely_ms / 1000).ok()?;
-    let as_broker = needed.checked_div(left.checked_div(seconds)?)?;
+    let bytes_left = progress.bytes_total.saturating_sub(progress.bytes_done);
+    let seconds_left = u64::try_from(progress.left?.likely_ms / 1000).ok()?;
+    let at_broker_rate = needed_bytes.checked_div(bytes_left.checked_div(seconds_left)?)?;
     let dirs = report.dirs.iter().filter_map(|dir| dir.progress);
-    let by_disk = dirs.map(|dir| dir.bytes_total.min(needed) / DISK_RATE).max()?;
-    Some(if progress.on_processor && by_disk < as_broker {
-        (by_disk, Basis::UsualDisk)
-    } else {
-        (as_broker, Basis::BrokerRate)
-    })
+    let at_disk_rate = dirs.map(|dir| dir.bytes_total.min(needed_bytes) / DISK_RATE).max()?;
+    if progress.on_processor && at_disk_rate < at_broker_rate {
+        return Some((at_disk_rate, ReadRateBasis::UsualDisk));
+    }
+    Some((at_broker_rate, ReadRateBasis::BrokerRate))
 }
 
 /// Returns the kill that will end this startup at its current rate. A limit that is only inferred from earlier kills
 /// counts only until the startup has outlived those.
-fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
-    let began = prospect.began?;
-    let age = prospect.now.0.saturating_sub(began.0);
-    let needs = u64::try_from(age.saturating_add(prospect.left?.likely_ms)).ok()?;
-    let limit = limit(prospect.history, 2).filter(|limit| limit.ms < needs)?;
-    let is_ahead = matches!(limit.setting, Setting::Unit(..)) || is_kill_ahead(prospect.history, age);
-    is_ahead.then(|| kill_by(limit, began, needs))
+fn certain_kill(input: &ForecastInput<'_>) -> Option<PredictedKill> {
+    let began = input.began?;
+    let age = input.now.0.saturating_sub(began.0);
+    let needed_ms = u64::try_from(age.saturating_add(input.time_left?.likely_ms)).ok()?;
+    let limit = startup_limit(input.history, MIN_LOOP_FAILURES).filter(|limit| limit.ms < needed_ms)?;
+    // The unit's timeout is read from its configuration. Every other limit is inferred.
+    let is_ahead = matches!(limit.setting, LimitSetting::Unit(..)) || may_be_killed_again(input.history, age);
+    is_ahead.then(|| kill_by_limit(limit, began, needed_ms))
 }
 
-/// Checks whether a startup of `age` ms can still end as the last recoveries did. If it outlives them, the limit was raised.
-pub(crate) fn is_kill_ahead(history: &StartupHistory, age: i64) -> bool {
-    let was_loading = |attempt: &StartupAttempt| attempt.was_killed() && attempt.logs.0 < attempt.logs.1;
-    let were_recoveries = history.failed.last_chunk::<2>().is_some_and(|last| last.iter().all(was_loading));
-    were_recoveries && latest_end(history).is_some_and(|end| age <= end)
+/// Checks whether a startup of `age_ms` can still be killed like the last two. Outliving them shows a raised limit.
+pub(crate) fn may_be_killed_again(history: &StartupHistory, age_ms: i64) -> bool {
+    let killed_in_load = |attempt: &StartupAttempt| attempt.was_killed() && had_partitions_left(attempt);
+    let were_recoveries = history.failed.last_chunk::<2>().is_some_and(|last| last.iter().all(killed_in_load));
+    were_recoveries && max_age_at_kill(history).is_some_and(|max_age_ms| age_ms <= max_age_ms)
 }
 
-/// Returns the age in ms by which a startup has ended, if the same limit ends it as the last two.
-pub(super) fn latest_end(history: &StartupHistory) -> Option<i64> {
+pub(super) fn had_partitions_left(attempt: &StartupAttempt) -> bool {
+    let (loaded, total) = attempt.logs;
+    loaded < total
+}
+
+/// Returns the age in ms by which a startup has ended if the same limit ends it as the last two. The margin is a
+/// quarter of their lifetime, plus the start of the JVM.
+pub(super) fn max_age_at_kill(history: &StartupHistory) -> Option<i64> {
     let [first, last] = history.failed.last_chunk()?;
     let lived = match last.end {
         // SIGKILL leaves no line in the log, so the time between the last two starts stands in for the lifetime.
@@ -186,51 +194,52 @@ pub(super) fn latest_end(history: &StartupHistory) -> Option<i64> {
 }
 
 /// Names what keeps killing the log recovery, in full sentences.
-pub(crate) fn recovery_killer(history: &StartupHistory) -> Option<String> {
-    let Limit { ms, description, .. } = limit(history, 2)?;
-    // A limit that is much longer has been raised since, or did not end them.
-    let has_killed = ms > 0 && is_kill_ahead(history, i64::try_from(ms).ok()?);
+pub(crate) fn describe_recovery_kills(history: &StartupHistory) -> Option<String> {
+    let Limit { ms, description, .. } = startup_limit(history, MIN_LOOP_FAILURES)?;
+    // If the limit is much longer than the last startups lived, it was raised since, or something else ended them.
+    let has_killed = ms > 0 && may_be_killed_again(history, i64::try_from(ms).ok()?);
     has_killed.then(|| format!("Log recovery keeps being killed by {description}. Each startup begins it again."))
 }
 
-/// Returns the next limit of a startup whose end is unknown. One earlier startup is enough, because a pod keeps no more.
-fn possible_kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
-    if prospect.left.is_some() {
+/// Returns the next kill of a startup whose time left is unknown. One earlier kill is enough to infer the limit,
+/// because a pod keeps the log of only one earlier container.
+fn possible_kill(input: &ForecastInput<'_>) -> Option<PredictedKill> {
+    if input.time_left.is_some() {
         return None;
     }
-    let began = prospect.began?;
-    let limit = limit(prospect.history, 1)?;
+    let began = input.began?;
+    let limit = startup_limit(input.history, 1)?;
     // Only the progress of the last startup shows how long a whole one takes.
-    let needs = prospect.history.failed.last().and_then(|last| {
+    let needed_ms = input.history.failed.last().and_then(|last| {
         let lasted = u64::try_from(last.lasted_ms?).ok()?;
-        lasted.saturating_mul(100).checked_div(last.share()?)
+        lasted.saturating_mul(100).checked_div(last.percent_loaded()?)
     });
-    let needs = needs.unwrap_or(0).max(limit.ms);
-    Some(kill_by(limit, began, needs)).filter(|kill| kill.at > prospect.now)
+    let needed_ms = needed_ms.unwrap_or(0).max(limit.ms);
+    Some(kill_by_limit(limit, began, needed_ms)).filter(|kill| kill.at > input.now)
 }
 
-/// Returns the kill of a startup that `needs` this many ms.
-fn kill_by(limit: Limit<'_>, began: Timestamp, needs: u64) -> Kill {
-    let minutes = needs.saturating_mul(MARGIN).div_ceil(60_000);
-    let raise = match limit.setting {
-        Setting::Unit(unit, key) => format!(
+/// Returns when `limit` kills a startup that needs `needed_ms`, and how to raise that limit.
+fn kill_by_limit(limit: Limit<'_>, began: Timestamp, needed_ms: u64) -> PredictedKill {
+    let minutes = needed_ms.saturating_mul(LIMIT_FACTOR).div_ceil(60_000);
+    let limit_to_raise = match limit.setting {
+        LimitSetting::Unit(unit, key) => format!(
             "the limit with systemctl edit {unit}: [Service] {key}={minutes}min, then run systemctl daemon-reload. It applies from the next start",
             unit = shell::quote_display(&unit)
         ),
-        Setting::Probe => format!(
+        LimitSetting::Probe => format!(
             "the probe's budget to {minutes} min: startupProbe with periodSeconds: 10 and failureThreshold: {}",
             minutes * 6
         ),
-        Setting::Memory => MORE_MEMORY.to_owned(),
-        Setting::Unknown => format!(
+        LimitSetting::Memory => MORE_MEMORY.to_owned(),
+        LimitSetting::Unknown => format!(
             "the limit that kills the broker (a pod's startupProbe or a unit's TimeoutStartSec) to more than {minutes} min"
         ),
     };
-    Kill { at: Timestamp(began.0.saturating_add_unsigned(limit.ms)), who: limit.description, raise }
+    PredictedKill { at: Timestamp(began.0.saturating_add_unsigned(limit.ms)), cause: limit.description, limit_to_raise }
 }
 
-/// What can be raised.
-enum Setting<'a> {
+enum LimitSetting<'a> {
+    /// The name of a systemd unit, and the key of its timeout.
     Unit(&'a str, &'static str),
     Probe,
     Memory,
@@ -241,77 +250,78 @@ enum Setting<'a> {
 struct Limit<'a> {
     ms: u64,
     description: String,
-    setting: Setting<'a>,
+    setting: LimitSetting<'a>,
 }
 
-/// Checks whether out-of-memory kills explain the startups that ended without a message.
+/// Checks whether out-of-memory kills explain the startups that ended without a message: the broker's cgroup has had
+/// such a kill, or the kernel has killed at least one Java process for each of those startups.
 pub(super) fn lacks_memory(history: &StartupHistory) -> bool {
     let supervision = &history.supervision;
-    let silent = history.failed.iter().filter(|of| of.end == StartupEnd::Killed).count();
-    let in_cgroup = supervision.cgroup.as_ref().and_then(|of| of.oom_kills);
-    silent > 0 && (in_cgroup > Some(0) || supervision.kills.len() >= silent)
+    let silent_ends = history.failed.iter().filter(|attempt| attempt.end == StartupEnd::Killed).count();
+    let cgroup_kills = supervision.cgroup.as_ref().and_then(|cgroup| cgroup.oom_kills);
+    silent_ends > 0 && (cgroup_kills > Some(0) || supervision.kills.len() >= silent_ends)
 }
 
-/// Returns the systemd unit's timeout. Without one, it infers a limit from the latest killed startups, if `at_least` of
-/// them lasted about equally long.
-fn limit(history: &StartupHistory, at_least: usize) -> Option<Limit<'_>> {
+/// Returns the systemd unit's timeout. Without one, it infers a limit from the latest killed startups, if `min_kills`
+/// of them lasted about equally long.
+fn startup_limit(history: &StartupHistory, min_kills: usize) -> Option<Limit<'_>> {
     let supervision = &history.supervision;
     if let Some(unit) = &supervision.unit
-        && let Some((ms, key)) = unit.deadline()
+        && let Some((ms, key)) = unit.startup_deadline()
     {
         let description = format!("{key}={} of {}", duration_text(ms / 1000), unit.name);
-        return Some(Limit { ms, description, setting: Setting::Unit(&unit.name, key) });
+        return Some(Limit { ms, description, setting: LimitSetting::Unit(&unit.name, key) });
     }
-    let ends = history.failed.iter().filter(|attempt| attempt.was_killed());
-    let mut ages: Vec<i64> = ends.filter_map(|attempt| attempt.lasted_ms).rev().collect();
+    let killed_attempts = history.failed.iter().filter(|attempt| attempt.was_killed());
+    let mut ages: Vec<i64> = killed_attempts.filter_map(|attempt| attempt.lasted_ms).rev().collect();
     let newest = *ages.first()?;
-    let killed = ages.len();
+    let kill_count = ages.len();
     // Older startups may have ended for another reason.
     let differs = |age: &i64| (age - newest).abs() * 100 > newest.max(*age) * TOLERANCE_PERCENT;
-    ages.truncate(ages.iter().position(differs).unwrap_or(killed));
-    if ages.len() < at_least.max(killed.min(2)) {
+    ages.truncate(ages.iter().position(differs).unwrap_or(kill_count));
+    // One kill shows a limit only if it is the only one. Of several, at least two must agree.
+    if ages.len() < min_kills.max(kill_count.min(2)) {
         return None;
     }
-    let most = *ages.iter().max()?;
-    let ms = u64::try_from(most).ok()?;
+    let longest = *ages.iter().max()?;
+    let ms = u64::try_from(longest).ok()?;
     let age = duration_text(ms / 1000);
     let (who, setting) = if lacks_memory(history) {
-        ("lack of memory, which", Setting::Memory)
+        ("lack of memory, which", LimitSetting::Memory)
     } else if supervision.in_pod {
-        ("a probe, which", Setting::Probe)
+        ("a probe, which", LimitSetting::Probe)
     } else {
-        ("a probe or a timeout, which", Setting::Unknown)
+        ("a probe or a timeout, which", LimitSetting::Unknown)
     };
     let startups = if ages.len() == 1 { "startup".to_owned() } else { format!("{} startups", ages.len()) };
     Some(Limit { ms, description: format!("{who} ended the previous {startups} after about {age}"), setting })
 }
 
-/// Describes the failed startups and the prospects of the current one. Fewer than two failures are no loop.
-fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
-    let failed = &prospect.history.failed;
-    if failed.len() < 2 {
+/// Describes the failed startups and the prospects of the current one.
+fn describe_loop(input: &ForecastInput<'_>, kill: Option<&PredictedKill>) -> Option<String> {
+    let failed = &input.history.failed;
+    if failed.len() < MIN_LOOP_FAILURES {
         return None;
     }
     let first = failed.first().and_then(|attempt| attempt.began);
     let last = failed.last().and_then(|attempt| Some(attempt.began?.0 + attempt.lasted_ms?));
     let span = first.zip(last).map(|(first, last)| last - first.0);
-    let within = span
-        .and_then(|ms| u64::try_from(ms / 1000).ok())
-        .map_or_else(String::new, |seconds| format!(" in {}", duration_text(seconds)));
-    let mut sentence = format!("{} failed startups{within}, {}", failed.len(), ends(failed));
-    let supervision = &prospect.history.supervision;
+    let span_s = span.and_then(|ms| u64::try_from(ms / 1000).ok());
+    let within = span_s.map_or_default(|seconds| format!(" in {}", duration_text(seconds)));
+    let mut sentence = format!("{} failed startups{within}, {}", failed.len(), describe_failures(failed));
+    let supervision = &input.history.supervision;
     if let Some(kills) = supervision.cgroup.as_ref().and_then(|group| group.oom_kills)
         && kills > 0
     {
         sentence = format!("{sentence}. Its cgroup had {} for memory", plural_text(kills, "kill", "kills"));
     }
-    let needs = prospect.began.zip(prospect.left).map(|(began, left)| {
-        let ms = prospect.now.0.saturating_sub(began.0).saturating_add(left.likely_ms);
+    let needs = input.began.zip(input.time_left).map(|(began, left)| {
+        let ms = input.now.0.saturating_sub(began.0).saturating_add(left.likely_ms);
         duration_text(u64::try_from(ms / 1000).unwrap_or(0))
     });
     sentence = match (kill, needs) {
         (Some(kill), Some(needs)) => {
-            format!("{sentence}. This startup needs {needs} and will be killed by {}", kill.who)
+            format!("{sentence}. This startup needs {needs} and will be killed by {}", kill.cause)
         }
         (None, Some(needs)) => format!("{sentence}. This startup needs about {needs}"),
         _ => sentence,
@@ -325,16 +335,16 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
 }
 
 /// Summarizes how the startups ended: `each killed at about 58 %`.
-fn ends(failed: &[StartupAttempt]) -> String {
+fn describe_failures(failed: &[StartupAttempt]) -> String {
     let killed = failed.iter().filter(|attempt| attempt.was_killed()).count();
     let how = match killed {
         all if all == failed.len() => "each killed".to_owned(),
         0 => "each with an error".to_owned(),
         some => format!("{some} of {} killed", failed.len()),
     };
-    let shares: Vec<u64> = failed.iter().filter_map(StartupAttempt::share).collect();
-    let sum: u64 = shares.iter().sum();
-    let how = match sum.checked_div(shares.len() as u64) {
+    let percents: Vec<u64> = failed.iter().filter_map(StartupAttempt::percent_loaded).collect();
+    let sum: u64 = percents.iter().sum();
+    let how = match sum.checked_div(percents.len() as u64) {
         Some(share) => format!("{how} at about {share} % of its partitions"),
         None => how,
     };
@@ -346,9 +356,9 @@ fn ends(failed: &[StartupAttempt]) -> String {
 
 /// Returns the advice: to add memory if the kernel has killed a JVM, and whether to wait or to recover offline. Both
 /// are given, because the killed JVM may not have been this broker.
-fn advice(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
-    let advice = comparison(prospect, kill);
-    if !lacks_memory(prospect.history) {
+fn advice(input: &ForecastInput<'_>, kill: Option<&PredictedKill>) -> Option<String> {
+    let advice = wait_or_recover_advice(input, kill);
+    if !lacks_memory(input.history) {
         return advice;
     }
     let advice = advice.map_or_default(|advice| format!(". Otherwise, {advice}"));
@@ -358,13 +368,13 @@ fn advice(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
 }
 
 /// Returns whether to wait or to recover offline, with what was assumed for it.
-fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
-    let advice = faster_option(prospect, kill)?;
-    let basis = match prospect.offline {
+fn wait_or_recover_advice(input: &ForecastInput<'_>, kill: Option<&PredictedKill>) -> Option<String> {
+    let advice = describe_faster_option(input, kill)?;
+    let basis = match input.offline_read_estimate {
         None => return Some(advice),
-        Some((_, Basis::Measured)) => String::new(),
-        Some((_, Basis::BrokerRate)) => "the broker's own read rate, ".to_owned(),
-        Some((_, Basis::UsualDisk)) => {
+        Some((_, ReadRateBasis::Measured)) => String::new(),
+        Some((_, ReadRateBasis::BrokerRate)) => "the broker's own read rate, ".to_owned(),
+        Some((_, ReadRateBasis::UsualDisk)) => {
             format!("{} MB/s per log dir, because the broker is CPU-bound, and ", DISK_RATE / 1_000_000)
         }
     };
@@ -373,9 +383,9 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
 }
 
 /// Compares the rest of this startup with a shutdown, an offline recovery and a startup that recovers nothing.
-fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
-    prospect.left?;
-    let offline = prospect.offline.map(|(seconds, _)| seconds.saturating_add(RESTART_S));
+fn describe_faster_option(input: &ForecastInput<'_>, kill: Option<&PredictedKill>) -> Option<String> {
+    input.time_left?;
+    let offline = input.offline_read_estimate.map(|(seconds, _)| seconds.saturating_add(RESTART_S));
     let offline_text = offline.map_or_else(|| "an unknown time".to_owned(), |s| format!("about {}", duration_text(s)));
     let stop = "Stopping discards all progress";
     let recover = CommandLine::recover();
@@ -384,7 +394,7 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
             "this startup will not finish: raise the limit, or stop the broker, run {recover} and start it again \
              ({offline_text} in total)"
         )
-    } else if prospect.gain_of_stop().is_some() {
+    } else if input.seconds_if_stop_is_faster().is_some() {
         format!(
             "recovering offline is faster: it takes {offline_text}. Stop the broker, and kill it if it keeps \
              recovering. Then run {recover} and start it again. {stop}"
@@ -428,8 +438,12 @@ mod tests {
             history,
             began: Some(Timestamp(0)),
             now: Timestamp(2 * MIN),
-            left: Some(TimeEstimate { least_ms: left_min * MIN, likely_ms: left_min * MIN, most_ms: left_min * MIN }),
-            offline: Some((600, Basis::Measured)),
+            time_left: Some(TimeEstimate {
+                least_ms: left_min * MIN,
+                likely_ms: left_min * MIN,
+                most_ms: left_min * MIN,
+            }),
+            offline_read_estimate: Some((600, ReadRateBasis::Measured)),
         }
     }
 
@@ -449,9 +463,12 @@ mod tests {
         let mut history = killed_twice();
         history.supervision.unit = Some(unit("notify"));
         let seen = forecast(&prospect(&history, 29));
-        let kill = seen.killed.unwrap();
+        let kill = seen.certain_kill.unwrap();
         assert_eq!(kill.at, Timestamp(15 * MIN));
-        assert!(kill.raise.contains("systemctl edit kafka.service: [Service] TimeoutStartSec=62min"), "{kill:?}");
+        assert!(
+            kill.limit_to_raise.contains("systemctl edit kafka.service: [Service] TimeoutStartSec=62min"),
+            "{kill:?}"
+        );
         assert_eq!(
             seen.crash_loop.unwrap(),
             "CRASH LOOP: 2 failed startups in 31 min, each killed at about 57 % of its partitions. This startup needs \
@@ -465,10 +482,10 @@ mod tests {
         let mut history = killed_twice();
         history.supervision.unit = Some(unit("simple"));
         history.supervision.in_pod = true;
-        let kill = forecast(&prospect(&history, 29)).killed.unwrap();
-        assert!(kill.who.starts_with("a probe") && kill.raise.contains("failureThreshold: 372"), "{kill:?}");
+        let kill = forecast(&prospect(&history, 29)).certain_kill.unwrap();
+        assert!(kill.cause.starts_with("a probe") && kill.limit_to_raise.contains("failureThreshold: 372"), "{kill:?}");
         // It is done before that.
-        assert_eq!(forecast(&prospect(&history, 5)).killed, None);
+        assert_eq!(forecast(&prospect(&history, 5)).certain_kill, None);
     }
 
     #[test]
@@ -476,7 +493,7 @@ mod tests {
         let mut history = killed_twice();
         history.failed[1].lasted_ms = Some(3 * MIN);
         let seen = forecast(&prospect(&history, 29));
-        assert_eq!(seen.killed, None);
+        assert_eq!(seen.certain_kill, None);
         assert!(seen.crash_loop.unwrap().ends_with("This startup needs about 31 min"));
     }
 
@@ -509,13 +526,13 @@ mod tests {
         history.supervision.in_pod = true;
         history.supervision.cgroup = Some(Cgroup { oom_kills: Some(2), ..Cgroup::default() });
         let seen = forecast(&prospect(&history, 29));
-        let kill = seen.killed.unwrap();
-        assert!(kill.who.starts_with("lack of memory"), "{kill:?}");
-        assert_eq!(kill.raise, MORE_MEMORY);
+        let kill = seen.certain_kill.unwrap();
+        assert!(kill.cause.starts_with("lack of memory"), "{kill:?}");
+        assert_eq!(kill.limit_to_raise, MORE_MEMORY);
         assert!(seen.advice.unwrap().starts_with("memory:"));
         // The kernel sends no SIGTERM.
         history.failed[0].end = history.failed[1].end.clone();
-        let kill = forecast(&prospect(&history, 29)).killed.unwrap();
-        assert!(kill.who.starts_with("a probe"), "{kill:?}");
+        let kill = forecast(&prospect(&history, 29)).certain_kill.unwrap();
+        assert!(kill.cause.starts_with("a probe"), "{kill:?}");
     }
 }

@@ -11,20 +11,20 @@ use crate::plan::preflight::{Problem, ProblemKind};
 
 /// What the leader has answered about the offsets of a gap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OnLeader {
+pub(crate) enum GapOnLeader {
     Unknown,
     Records,
     Nothing,
 }
 
-/// A gap in a replica that has others.
+/// A gap in one replica of a replicated partition, with the leader's answer.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ComparedGap<'a> {
     pub(crate) log_dir: &'a Path,
     pub(crate) dir_name: &'a str,
     pub(crate) gap: OffsetGap,
-    pub(crate) on_leader: OnLeader,
-    /// Each replica compacts by itself, so the leader can still have what this one has rightly removed.
+    pub(crate) on_leader: GapOnLeader,
+    /// Whether the topic is compacted. The leader may then still have records that this replica has rightly removed.
     pub(crate) is_compacted: bool,
 }
 
@@ -32,9 +32,9 @@ impl ComparedGap<'_> {
     /// Returns the problem of the gap, unless the leader has the same gap.
     pub(crate) fn problem(&self) -> Option<Problem> {
         let finding = match self.on_leader {
-            OnLeader::Nothing => return None,
-            OnLeader::Unknown => self.gap.finding(),
-            OnLeader::Records => Finding {
+            GapOnLeader::Nothing => return None,
+            GapOnLeader::Unknown => self.gap.finding(),
+            GapOnLeader::Records => Finding {
                 severity: if self.is_compacted { Severity::Warning } else { Severity::Loss },
                 text: format!(
                     "Offsets {} to {} are in no segment, but the leader has records there. Kafka does not fetch them \
@@ -45,7 +45,7 @@ impl ComparedGap<'_> {
                 ..self.gap.finding()
             },
         };
-        let problem = Problem::of_finding(&finding, Some(self.log_dir)).partition(self.dir_name);
+        let problem = Problem::from_finding(&finding, Some(self.log_dir)).partition(self.dir_name);
         Some(problem.kind(ProblemKind::RemovedMiddle))
     }
 
@@ -53,7 +53,7 @@ impl ComparedGap<'_> {
     pub(crate) fn loss(&self) -> Option<LossEntry> {
         let range = (Some(self.gap.from), Some(self.gap.to));
         let entry = LossEntry::new(self.dir_name, range, LossCause::AlreadyLost, RecordState::Missing);
-        (self.on_leader == OnLeader::Records).then_some(LossEntry { on_leader: true, ..entry })
+        (self.on_leader == GapOnLeader::Records).then_some(LossEntry { on_leader: true, ..entry })
     }
 }
 
@@ -69,9 +69,9 @@ mod tests {
             let compared = ComparedGap { log_dir: Path::new("/d"), dir_name: "orders-0", gap, on_leader, is_compacted };
             compared.problem().map(|problem| problem.finding.severity)
         };
-        assert_eq!(severity(OnLeader::Records, false), Some(Severity::Loss));
-        assert_eq!(severity(OnLeader::Records, true), Some(Severity::Warning));
-        assert_eq!(severity(OnLeader::Unknown, false), Some(Severity::Warning));
-        assert_eq!(severity(OnLeader::Nothing, false), None);
+        assert_eq!(severity(GapOnLeader::Records, false), Some(Severity::Loss));
+        assert_eq!(severity(GapOnLeader::Records, true), Some(Severity::Warning));
+        assert_eq!(severity(GapOnLeader::Unknown, false), Some(Severity::Warning));
+        assert_eq!(severity(GapOnLeader::Nothing, false), None);
     }
 }

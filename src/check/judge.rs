@@ -4,14 +4,15 @@
 //!
 //! A problem arrives with the severity that its files suggest. An `Excuse` lowers that if other evidence shows that the
 //! start is acceptable: for example, Kafka truncates a partition, but its leader has all the records. The *preflight
-//! rules* find the problems that need no batches, and the *scan* simulates Kafka's log recovery.
+//! rules* find the problems that need no batches, and the *scan* simulates Kafka's log recovery. A log has a *lost
+//! tail* if it ends below its high watermark, and no leader is proved to have the rest. A *cut* is a truncation.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::facts::{CheckFacts, CutAhead, MitigatingEvidence};
-use super::health::{HealthFacts, judge_process};
-use super::report::{BrokerState, HostReport, Stage};
+use super::health::{HealthFacts, judge_health};
+use super::report::{BrokerState, HostReport, ReportStage};
 use super::verdict::{START_SOURCES, StartAssessment, StartupImpact};
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
@@ -25,16 +26,20 @@ const CANNOT_LEAD: &str =
 
 /// Judges a broker. `process` describes a broker whose log dirs are in use.
 pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> HostReport {
-    let problems = problems(facts);
+    let problems = merge_problems(facts);
     HostReport {
         stage: facts.stage,
         broker: facts.broker,
-        assessment: StartAssessment::of(problems.iter(), &facts.sources),
-        health: process.map(|process| judge_process(process, Some(&problems))),
+        assessment: StartAssessment::assess(problems.iter(), &facts.sources),
+        health: process.map(|process| judge_health(process, Some(&problems))),
         problems,
-        skipped: if facts.stage == Stage::Rules { Vec::new() } else { facts.sources.missing(START_SOURCES) },
+        skipped_checks: if facts.stage == ReportStage::RulesOnly {
+            Vec::new()
+        } else {
+            facts.sources.missing_problems(START_SOURCES)
+        },
         diagnoses: facts.diagnoses.clone(),
-        refusing: facts.refusals.worst(),
+        refusing_partitions: facts.write_refusals.worst(),
         pressure: facts.pressure.clone(),
         cleaner_needs: facts.cleaner_needs.clone(),
         loss: facts.loss.clone(),
@@ -45,44 +50,54 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
     }
 }
 
-/// The part of [`judge`] that needs only the preflight rules.
-pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &MitigatingEvidence) -> Vec<Problem> {
+/// Returns the problems that the preflight rules have found, with their final severity. It needs no scan.
+pub(crate) fn judge_rule_problems(by_rules: &[Problem], evidence: &MitigatingEvidence) -> Vec<Problem> {
     let found = by_rules.iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
-    let mut problems: Vec<_> = found.map(|problem| settle(problem.clone(), Origin::Rules, evidence)).collect();
-    evidence.denials.summarize(&mut problems);
-    problems.extend(failing_disks(&problems, evidence));
+    let mut problems: Vec<_> = found.map(|problem| apply_evidence(problem.clone(), Origin::Rules, evidence)).collect();
+    evidence.denials.replace_with_warnings(&mut problems);
+    problems.extend(failing_disk_warnings(&problems, evidence));
     problems
 }
 
 /// Merges the problems of all sources. Those of a stored plan or a verification count only for partitions in which the
 /// other sources have found no loss or no serious problem, respectively.
-fn problems(facts: &CheckFacts) -> Vec<Problem> {
+fn merge_problems(facts: &CheckFacts) -> Vec<Problem> {
     let evidence = &facts.evidence;
-    let mut problems = judge_rules(&facts.by_rules, evidence);
+    let mut problems = judge_rule_problems(&facts.rule_problems, evidence);
     if let Some(scan) = &facts.scan {
         let origin = Origin::Scan { is_stopped: facts.broker == BrokerState::Stopped };
         let found =
             scanned_problems(scan, &problems).into_iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
-        problems.extend(found.chain(facts.on_host.iter().cloned()).map(|problem| settle(problem, origin, evidence)));
-        evidence.denials.summarize(&mut problems);
-        problems.extend(failing_disks(&problems, evidence));
+        let found = found.chain(facts.host_problems.iter().cloned());
+        problems.extend(found.map(|problem| apply_evidence(problem, origin, evidence)));
+        evidence.denials.replace_with_warnings(&mut problems);
+        problems.extend(failing_disk_warnings(&problems, evidence));
     }
-    let planned =
-        in_other_partitions(&facts.planned, &problems, |problem| StartupImpact::of(problem) == StartupImpact::DataLoss);
-    problems.extend(planned.into_iter().map(|problem| settle(problem, Origin::StoredPlan, evidence)));
-    problems.extend(facts.compared.iter().map(|problem| settle(problem.clone(), Origin::Comparison, evidence)));
+    let planned = in_other_partitions(&facts.stored_plan_problems, &problems, is_data_loss);
+    problems.extend(planned.into_iter().map(|problem| apply_evidence(problem, Origin::StoredPlan, evidence)));
+    problems.extend(
+        facts.comparison_problems.iter().map(|problem| apply_evidence(problem.clone(), Origin::Comparison, evidence)),
+    );
     let problems = with_cuts_ahead(problems, &facts.cuts_ahead);
     let is_serious = |problem: &Problem| problem.finding.severity > Severity::Routine;
-    let verified = in_other_partitions(&facts.verified, &problems, is_serious).into_iter().filter(is_serious);
-    verified.map(|problem| settle(problem, Origin::Verification, evidence)).chain(problems).collect()
+    let verified =
+        in_other_partitions(&facts.verification_problems, &problems, is_serious).into_iter().filter(is_serious);
+    verified.map(|problem| apply_evidence(problem, Origin::Verification, evidence)).chain(problems).collect()
 }
 
-/// Returns the problems of `found` in whose partitions none of the `known` ones `counts`.
-fn in_other_partitions(found: &[Problem], known: &[Problem], counts: impl Fn(&Problem) -> bool) -> Vec<Problem> {
-    let known: HashSet<_> = known.iter().filter(|problem| counts(problem)).map(|problem| &problem.partition).collect();
-    found.iter().filter(|problem| !known.contains(&problem.partition)).cloned().collect()
+/// Returns the `new` problems, except in partitions that have an `earlier` problem which `supersedes` them.
+fn in_other_partitions(new: &[Problem], earlier: &[Problem], supersedes: fn(&Problem) -> bool) -> Vec<Problem> {
+    let taken: HashSet<_> = earlier.iter().filter(|old| supersedes(old)).map(|old| &old.partition).collect();
+    new.iter().filter(|problem| !taken.contains(&problem.partition)).cloned().collect()
 }
 
+fn is_data_loss(problem: &Problem) -> bool {
+    StartupImpact::of(problem) == StartupImpact::DataLoss
+}
+
+/// The part of the check that has found a problem. `StoredPlan` is an earlier plan for a partition that was not read
+/// again. `Comparison` uses the other replicas and the consumer groups' commits. `Verification` also reads the segments
+/// that startup skips.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Origin {
     Rules,
@@ -108,38 +123,41 @@ enum Excuse {
 }
 
 /// Returns why `problem` need not forbid the start, if `evidence` gives a reason. The first matching arm wins.
-fn excuse(problem: &Problem, origin: Origin, evidence: &MitigatingEvidence) -> Option<Excuse> {
+fn find_excuse(problem: &Problem, origin: Origin, evidence: &MitigatingEvidence) -> Option<Excuse> {
     let finding = &problem.finding;
     let is_in = |names: &BTreeSet<String>| problem.partition.as_ref().is_some_and(|name| names.contains(name));
     let is_lost_tail = has_lost_tail(finding);
-    let is_loss = StartupImpact::of(problem) == StartupImpact::DataLoss;
+    let is_loss = is_data_loss(problem);
     match origin {
         Origin::Verification => (!finding.survives_startup()).then_some(Excuse::NotAtStartup),
+        // In `accepted_ends`, an operator has accepted the log end although a group has committed beyond it.
         Origin::Comparison => (is_lost_tail && is_in(&evidence.accepted_ends)).then_some(Excuse::Accepted),
         Origin::Rules if is_about_to_be_formatted(problem, evidence) => Some(Excuse::Formatted),
-        Origin::Rules if can_accept(problem) && is_accepted(problem, evidence) => Some(Excuse::Accepted),
+        Origin::Rules if is_loss_to_accept(problem) && is_accepted(problem, evidence) => Some(Excuse::Accepted),
+        // `confirmed_cuts` has the sole replicas that krescue has already truncated on the operator's decision.
         _ if is_lost_tail && finding.severity == Severity::Loss && is_in(&evidence.confirmed_cuts) => {
             Some(Excuse::Accepted)
         }
-        _ if is_lost_tail && is_in(&evidence.followed) => Some(Excuse::CannotLead),
+        // `uncompared_followers` has the partitions that this broker cannot lead and that have no leader to ask.
+        _ if is_lost_tail && is_in(&evidence.uncompared_followers) => Some(Excuse::CannotLead),
         Origin::Scan { .. } if is_loss && is_in(&evidence.refetched) => Some(Excuse::Refetched),
-        _ => (is_loss && is_truncation(finding) && is_in(&evidence.copied)).then_some(Excuse::Refetched),
+        // In `unflushed_on_leader`, the leader has all the unflushed records, which startup may truncate.
+        _ => (is_loss && is_truncation(finding) && is_in(&evidence.unflushed_on_leader)).then_some(Excuse::Refetched),
     }
 }
 
 /// Returns `problem` with its final severity and advice.
-fn settle(mut problem: Problem, origin: Origin, evidence: &MitigatingEvidence) -> Problem {
-    let excuse = excuse(&problem, origin, evidence);
-    let is_saved = problem.partition.as_ref().is_some_and(|name| evidence.saved.contains(name));
+fn apply_evidence(mut problem: Problem, origin: Origin, evidence: &MitigatingEvidence) -> Problem {
+    let excuse = find_excuse(&problem, origin, evidence);
+    let is_quarantined = problem.partition.as_ref().is_some_and(|name| evidence.quarantined.contains(name));
     let finding = &mut problem.finding;
-    // The next step says what to do about these.
-    if origin == (Origin::Scan { is_stopped: true }) && is_covered_by_step(finding)
-        || is_saved && finding.code == FindingCode::SegmentMissing
-    {
+    let next_step_has_advice = origin == (Origin::Scan { is_stopped: true }) && is_covered_by_next_step(finding)
+        || is_quarantined && finding.code == FindingCode::SegmentMissing;
+    if next_step_has_advice {
         finding.next.clear();
     }
     match excuse {
-        Some(Excuse::Accepted) => *finding = finding.accepted(),
+        Some(Excuse::Accepted) => *finding = finding.with_loss_accepted(),
         Some(Excuse::CannotLead) => {
             finding.severity = finding.severity.min(Severity::Warning);
             CANNOT_LEAD.clone_into(&mut finding.next);
@@ -161,8 +179,8 @@ fn is_about_to_be_formatted(problem: &Problem, evidence: &MitigatingEvidence) ->
         && problem.dir.as_ref().is_some_and(|dir| evidence.about_to_be_formatted.contains(dir))
 }
 
-/// Checks whether a problem is a loss that has happened and that only an acceptance settles.
-pub(crate) fn can_accept(problem: &Problem) -> bool {
+/// Checks whether a problem is a loss that has happened and that only the operator's acceptance resolves.
+pub(crate) fn is_loss_to_accept(problem: &Problem) -> bool {
     let finding = &problem.finding;
     finding.severity == Severity::Loss
         && (has_lost_tail(finding) || matches!(finding.code, FindingCode::SegmentEmptied | FindingCode::LogDir))
@@ -178,16 +196,17 @@ fn is_accepted(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
     }
 }
 
-/// Checks whether the next step of a stopped broker deals with `finding`, so that its own advice is not needed.
-pub(crate) fn is_covered_by_step(finding: &Finding) -> bool {
+/// Checks whether the repair that krescue proposes next for a stopped broker deals with `finding`, so that the
+/// finding's own advice is not needed.
+pub(crate) fn is_covered_by_next_step(finding: &Finding) -> bool {
     // Only the operator can tell whether a log start offset beyond the log's end is a wrong checkpoint.
-    (finding.damage.is_some() || finding.is_cut()) && finding.code != FindingCode::LogStartBeyondEnd
+    (finding.damage.is_some() || finding.removes_bytes()) && finding.code != FindingCode::LogStartBeyondEnd
 }
 
 fn is_truncation(finding: &Finding) -> bool {
     match finding.code {
         FindingCode::LogStartBeyondEnd | FindingCode::SwapIncomplete => false,
-        code => code == FindingCode::SegmentDropped || finding.is_cut(),
+        code => code == FindingCode::SegmentDropped || finding.removes_bytes(),
     }
 }
 
@@ -239,18 +258,17 @@ pub(crate) fn partition_problems<'a>(
         };
         let found = partition.findings.iter().filter(|finding| !is_reported(finding));
         problems.extend(
-            found.map(|finding| Problem::of_finding(finding, Some(partition.log_dir)).partition(partition.dir_name)),
+            found.map(|finding| Problem::from_finding(finding, Some(partition.log_dir)).partition(partition.dir_name)),
         );
     }
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
 }
 
-/// Checks whether the problem of an evacuation, or of a comparison with the leader, says the same and more.
+/// Checks whether another problem reports the same in more detail. An evacuation explains the duplicates that it has
+/// made, and a comparison with the leader explains a missing segment.
 fn is_covered_elsewhere(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
-    let Some(partition) = &problem.partition else {
-        return false;
-    };
+    let Some(partition) = &problem.partition else { return false };
     match (problem.finding.code, &problem.finding.file) {
         (FindingCode::DuplicatePartition, _) => evidence.evacuated.contains(partition),
         (FindingCode::SegmentMissing, Some(file)) => {
@@ -262,8 +280,9 @@ fn is_covered_elsewhere(problem: &Problem, evidence: &MitigatingEvidence) -> boo
 
 /// Returns a warning for each log dir whose disk has failed a call or has errors in the kernel log, unless one of
 /// `problems` says so.
-fn failing_disks(problems: &[Problem], evidence: &MitigatingEvidence) -> Vec<Problem> {
-    let failures = problems.iter().filter(|problem| problem.finding.failure().is_some_and(IoFailure::is_disk_failure));
+fn failing_disk_warnings(problems: &[Problem], evidence: &MitigatingEvidence) -> Vec<Problem> {
+    let failures =
+        problems.iter().filter(|problem| problem.finding.io_failure().is_some_and(IoFailure::is_disk_failure));
     let mut dirs: BTreeSet<&Path> = failures.filter_map(|problem| problem.dir.as_deref()).collect();
     dirs.extend(evidence.failing_dirs.iter().map(PathBuf::as_path));
     let names_disk = |problem: &&Problem| {
@@ -285,7 +304,8 @@ fn failing_disks(problems: &[Problem], evidence: &MitigatingEvidence) -> Vec<Pro
     dirs.into_iter().map(warning).collect()
 }
 
-/// Reports each of the `cuts` first, in place of the damage that it removes.
+/// Adds the `cuts` that a running startup has yet to make. Each goes to the front, and replaces the problems about the
+/// damage that it will remove.
 fn with_cuts_ahead(mut problems: Vec<Problem>, cuts: &[CutAhead]) -> Vec<Problem> {
     for cut in cuts {
         let (removed, kept): (Vec<_>, Vec<_>) =
@@ -302,24 +322,24 @@ pub(crate) enum DiskDamage {
     /// The first damaged place, and the number of the others.
     Records { partition: String, damage: Damage, more: usize },
     /// The oldest segments of this partition are missing.
-    RemovedHead(String),
+    OldestSegmentsMissing(String),
     /// A closed segment of this partition has lost all its records.
     EmptiedSegment(String),
 }
 
 impl DiskDamage {
-    pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
+    pub(crate) fn find(problems: &[Problem]) -> Option<Self> {
         let mut damaged =
             problems.iter().filter_map(|problem| problem.partition.as_deref().zip(problem.finding.damage));
-        let Some((name, damage)) = damaged.next() else {
-            if let Some(short) = problems.iter().find(|problem| problem.kind == ProblemKind::RemovedHead) {
-                return short.partition.clone().map(Self::RemovedHead);
-            }
-            let mut losses = problems.iter().filter(|problem| problem.finding.severity == Severity::Loss);
-            let emptied = losses.find(|problem| problem.finding.code == FindingCode::SegmentEmptied)?;
-            return emptied.partition.clone().map(Self::EmptiedSegment);
-        };
-        Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() })
+        if let Some((name, damage)) = damaged.next() {
+            return Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() });
+        }
+        if let Some(headless) = problems.iter().find(|problem| problem.kind == ProblemKind::RemovedHead) {
+            return headless.partition.clone().map(Self::OldestSegmentsMissing);
+        }
+        let mut losses = problems.iter().filter(|problem| problem.finding.severity == Severity::Loss);
+        let emptied = losses.find(|problem| problem.finding.code == FindingCode::SegmentEmptied)?;
+        emptied.partition.clone().map(Self::EmptiedSegment)
     }
 }
 
@@ -339,7 +359,7 @@ mod tests {
 
     fn verdict(problem: Problem, evidence: MitigatingEvidence) -> StartVerdict {
         let sources = CheckSources::read(START_SOURCES);
-        judge(&CheckFacts { by_rules: vec![problem], evidence, sources, ..CheckFacts::default() }, None)
+        judge(&CheckFacts { rule_problems: vec![problem], evidence, sources, ..CheckFacts::default() }, None)
             .assessment
             .verdict
     }
@@ -349,7 +369,7 @@ mod tests {
         let tail = || loss(FindingCode::EndBelowHighWatermark).loses(0);
         assert_eq!(verdict(tail(), MitigatingEvidence::default()), StartVerdict::DoNotStart);
         assert_eq!(
-            verdict(tail(), MitigatingEvidence { followed: orders(), ..MitigatingEvidence::default() }),
+            verdict(tail(), MitigatingEvidence { uncompared_followers: orders(), ..MitigatingEvidence::default() }),
             StartVerdict::StartWithCare
         );
         assert_eq!(
@@ -369,7 +389,7 @@ mod tests {
 
     #[test]
     fn a_leader_makes_up_for_a_truncation_but_not_for_a_moved_log_start() {
-        let copied = || MitigatingEvidence { copied: orders(), ..MitigatingEvidence::default() };
+        let copied = || MitigatingEvidence { unflushed_on_leader: orders(), ..MitigatingEvidence::default() };
         assert_eq!(verdict(loss(FindingCode::SegmentDropped), copied()), StartVerdict::StartWithCare);
         assert_eq!(verdict(loss(FindingCode::LogStartBeyondEnd), copied()), StartVerdict::DoNotStart);
     }
@@ -378,7 +398,11 @@ mod tests {
     fn damage_that_startup_does_not_read_is_a_warning() {
         let sources = CheckSources::read(START_SOURCES);
         let report = judge(
-            &CheckFacts { sources, verified: vec![loss(FindingCode::CrcMismatch)], ..CheckFacts::default() },
+            &CheckFacts {
+                sources,
+                verification_problems: vec![loss(FindingCode::CrcMismatch)],
+                ..CheckFacts::default()
+            },
             None,
         );
         assert_eq!(report.assessment.verdict, StartVerdict::StartWithCare);
@@ -389,11 +413,14 @@ mod tests {
         for left_out in 0..START_SOURCES.len() {
             let mut read = START_SOURCES.to_vec();
             read.remove(left_out);
-            let facts =
-                CheckFacts { stage: Stage::Complete, sources: CheckSources::read(&read), ..CheckFacts::default() };
+            let facts = CheckFacts {
+                stage: ReportStage::Complete,
+                sources: CheckSources::read(&read),
+                ..CheckFacts::default()
+            };
             let report = judge(&facts, None);
             assert_eq!(report.assessment.verdict, StartVerdict::StartWithCare);
-            assert_eq!((report.problems.len(), report.skipped.len()), (0, 1));
+            assert_eq!((report.problems.len(), report.skipped_checks.len()), (0, 1));
         }
     }
 }

@@ -13,5 +13,5 @@ pub(crate) mod verdict;
 pub(crate) mod voters;
 
 pub(crate) use self::facts::{CheckFacts, MitigatingEvidence};
-pub(crate) use self::health::judge_process;
-pub(crate) use self::judge::{can_accept, is_covered_by_step, judge, judge_rules};
+pub(crate) use self::health::judge_health;
+pub(crate) use self::judge::{is_covered_by_next_step, is_loss_to_accept, judge, judge_rule_problems};

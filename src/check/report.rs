@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use crate::check::facts::LastStop;
 use crate::check::health::controller::ControllerSample;
 use crate::check::health::diagnosis::Diagnosis;
-use crate::check::health::{Health, WorstPartitions, Writes};
-use crate::check::verdict::{Label, StartAssessment, StartVerdict, StartupImpact};
+use crate::check::health::{Health, WorstPartitions, WriteStatus};
+use crate::check::verdict::{StartAssessment, StartVerdict, StartupImpact, VerdictLabel};
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::PendingStart;
 use crate::plan::cleanup::CleanerNeed;
@@ -17,10 +17,10 @@ use crate::plan::volumes::Pressure;
 
 /// How far a check has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(crate) enum Stage {
+pub(crate) enum ReportStage {
     /// The preflight rules have run. No partition has been scanned.
     #[default]
-    Rules,
+    RulesOnly,
     /// The verdict is final. The next step is being chosen.
     Scanned,
     Complete,
@@ -48,18 +48,18 @@ pub(crate) enum StartRisk {
 /// What a check has found so far. Unless the broker is stopped, the verdict is about its next startup.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct HostReport {
-    pub(crate) stage: Stage,
+    pub(crate) stage: ReportStage,
     pub(crate) broker: BrokerState,
     pub(crate) problems: Vec<Problem>,
-    /// One entry for each check that did not run.
-    pub(crate) skipped: Vec<Problem>,
+    pub(crate) skipped_checks: Vec<Problem>,
+    /// The verdict on a start, and its main cause.
     pub(crate) assessment: StartAssessment,
     /// The verdict while the log dirs are in use.
     pub(crate) health: Option<Health>,
     /// What is wrong with a broker that serves clients, worst first.
     pub(crate) diagnoses: Vec<Diagnosis>,
     /// The partitions of a stopped broker that refuse writes. The health names those of a running one.
-    pub(crate) refusing: Option<WorstPartitions>,
+    pub(crate) refusing_partitions: Option<WorstPartitions>,
     /// The state of each volume, worst first. It is empty before the scan has ended, and during a startup.
     pub(crate) pressure: Vec<Pressure>,
     /// What each volume must gain, so that the log cleaner has room for its copies right after the start.
@@ -77,45 +77,43 @@ pub(crate) struct HostReport {
 impl HostReport {
     /// Returns the sample of a dedicated controller that is running.
     pub(crate) fn controller(&self) -> Option<&ControllerSample> {
-        self.health.as_ref()?.node_kind.sample()
+        self.health.as_ref()?.node_kind.controller_sample()
     }
 
-    /// Returns the problems, followed by the checks that were skipped.
     pub(crate) fn problems_and_skipped(&self) -> impl Iterator<Item = &Problem> {
-        self.problems.iter().chain(&self.skipped)
+        self.problems.iter().chain(&self.skipped_checks)
     }
 
     /// Returns the verdict, or `None` while the scan can still change it.
     pub(crate) fn verdict(&self) -> Option<StartVerdict> {
-        // Whether a lost tail forbids the start depends on who leads.
+        // A log that ends below its high watermark may not forbid the start. Only the scan compares it with its leader.
         let forbids = |problem: &Problem| {
             StartupImpact::of(problem) <= StartupImpact::DataLoss && !has_lost_tail(&problem.finding)
         };
-        (self.stage > Stage::Rules || self.problems.iter().any(forbids)).then_some(self.assessment.verdict)
+        (self.stage > ReportStage::RulesOnly || self.problems.iter().any(forbids)).then_some(self.assessment.verdict)
     }
 
     /// Returns the verdict on the broker in its present state.
-    pub(crate) fn label(&self) -> Label {
-        self.health.as_ref().map_or(Label::Start(self.assessment.verdict), |health| health.label)
+    pub(crate) fn label(&self) -> VerdictLabel {
+        self.health.as_ref().map_or(VerdictLabel::Start(self.assessment.verdict), |health| health.label)
     }
 
     /// Returns what is known about the writes of producers. A stopped broker shows only that they are refused.
-    pub(crate) fn writes(&self) -> Option<Writes> {
-        self.health.as_ref().map(|health| health.writes).or(self.refusing.map(Writes::Refused))
+    pub(crate) fn writes(&self) -> Option<WriteStatus> {
+        self.health.as_ref().map(|health| health.writes).or(self.refusing_partitions.map(WriteStatus::Refused))
     }
 
     /// Returns the start that the engine of a stopped broker's container has begun.
     pub(crate) fn pending_start(&self) -> Option<&PendingStart> {
-        self.last_stop.as_ref()?.series.pending.as_ref()
+        self.last_stop.as_ref()?.series.pending_start.as_ref()
     }
 
-    /// Returns the health, if it reports a problem.
-    pub(crate) fn notable_health(&self) -> Option<&Health> {
+    pub(crate) fn health_if_problem(&self) -> Option<&Health> {
         self.health.as_ref().filter(|health| health.cause.is_problem())
     }
 
     /// Returns a nearly full volume of a stopped broker. The health names that of a running one.
-    pub(crate) fn filled_volume(&self) -> Option<&Pressure> {
+    pub(crate) fn nearly_full_volume(&self) -> Option<&Pressure> {
         self.pressure.iter().find(|volume| self.health.is_none() && volume.is_nearly_full())
     }
 
@@ -124,7 +122,6 @@ impl HostReport {
         self.problems.iter().any(|problem| problem.kind == ProblemKind::Offline && problem.dir.as_deref() == Some(dir))
     }
 
-    /// Returns a log dir whose volume lacks space.
     pub(crate) fn full_dir(&self) -> Option<&Path> {
         self.problems.iter().find(|problem| problem.is_lack_of_space())?.dir.as_deref()
     }

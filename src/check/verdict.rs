@@ -1,7 +1,7 @@
 //! The fixed set of verdicts on a host, and the decision whether a broker may start.
 //!
 //! A *verdict* is the headline of `preflight`, `status` and the dashboard, such as DO NOT START or HEALTHY. A *source*
-//! is something that a check must have read before it may call a start safe.
+//! is something that a check must have read before it may call a start safe. A *job* applies a plan to the log dirs.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, St
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::IoFailure;
 
-/// What SAFE TO START needs. It also needs the files of the log dirs, the metadata log and the server log. Their rules
-/// report a file that they cannot read as a problem, because Kafka may fail on it too.
+/// The sources that must have been read for SAFE TO START. The log dirs, the metadata log and the server log are not
+/// listed, because their own rules report an unreadable file as a problem: Kafka may fail on that file too.
 pub(crate) const START_SOURCES: &[CheckSource] = &[
     CheckSource::Batches,
     CheckSource::Configuration,
@@ -66,23 +66,20 @@ pub(crate) enum StartupImpact {
 impl StartupImpact {
     pub(crate) fn of(problem: &Problem) -> Self {
         let finding = &problem.finding;
+        let is_unchecked = is_unreadable(problem)
+            || finding.code == FindingCode::NotLookedAt
+            || problem.kind == ProblemKind::ConfigUnchecked;
         match finding.severity {
             Severity::Fatal => Self::Fatal,
             Severity::Loss if finding.survives_startup() => Self::Damage,
             Severity::Loss => Self::DataLoss,
-            _ if is_unreadable(problem)
-                || finding.code == FindingCode::NotLookedAt
-                || problem.kind == ProblemKind::ConfigUnchecked =>
-            {
-                Self::Unchecked
-            }
+            _ if is_unchecked => Self::Unchecked,
             Severity::Warning => Self::Warning,
             Severity::Routine => Self::Note,
         }
     }
 }
 
-/// Checks whether the problem is that krescue could not read a file.
 pub(crate) fn is_unreadable(problem: &Problem) -> bool {
     problem.finding.code == FindingCode::Unreadable
 }
@@ -91,20 +88,21 @@ pub(crate) fn is_unreadable(problem: &Problem) -> bool {
 /// they are read, so only a denied access or a disk failure counts as a read error.
 pub(crate) fn fails_next_startup(problem: &Problem) -> bool {
     let is_lasting =
-        problem.finding.failure().is_some_and(|failure| failure == IoFailure::DENIED || failure.is_disk_failure());
+        problem.finding.io_failure().is_some_and(|failure| failure == IoFailure::DENIED || failure.is_disk_failure());
     StartupImpact::of(problem) == StartupImpact::Fatal && (!is_unreadable(problem) || is_lasting)
 }
 
 /// Checks whether startup deletes records of `log`, and `loss` proves that Kafka fetches all of them again.
 ///
-/// A follower fetches only after its log end offset. It never fills a gap, and never lowers its log start offset.
+/// A follower fetches only after its log end offset. It never fills a gap, and never lowers its log start offset. So
+/// every deletion must be at the end of the log, and another replica must be proved to have each range that is lost.
 pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
     let is_at_end = |finding: &Finding| match (finding.code, finding.offset.zip(log.log_end_offset)) {
         (FindingCode::LogStartBeyondEnd | FindingCode::SwapIncomplete, _) => false,
         (FindingCode::EndBelowHighWatermark, _) => true,
-        // Kafka then appends after bytes that it has not removed.
+        // Without a position, Kafka truncates nothing: the bad batches stay in the file, and it appends after them.
         (FindingCode::OffsetsGoBack, _) if finding.position.is_none() => false,
-        (_, offsets) => finding.is_cut() && offsets.is_some_and(|(first, end)| first >= end),
+        (_, offsets) => finding.removes_bytes() && offsets.is_some_and(|(first, end)| first >= end),
     };
     let is_deletion = |finding: &&Finding| finding.severity == Severity::Loss && !finding.survives_startup();
     let mut deleted = log.findings.iter().filter(is_deletion).peekable();
@@ -124,8 +122,10 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
 pub(crate) struct StartAssessment {
     pub(crate) verdict: StartVerdict,
     pub(crate) cause: StartCause,
-    pub(crate) problem: Option<Problem>,
-    pub(crate) out_of_reach: Vec<CheckSource>,
+    pub(crate) main_problem: Option<Problem>,
+    /// The sources that this user can never read. They do not prevent SAFE TO START.
+    pub(crate) inaccessible_sources: Vec<CheckSource>,
+    /// How many flushed segments were not compared with their transaction indexes.
     pub(crate) unread_txn_segments: u64,
 }
 
@@ -135,31 +135,28 @@ pub(crate) enum StartCause {
     /// Startup fails, or discards partitions.
     Failure,
     /// Startup loses data in these partitions or log dirs. The first loses most.
-    Loss {
-        places: Vec<Option<String>>,
-        has_valid_records: bool,
-    },
+    Loss { places: Vec<Option<String>>, has_valid_records: bool },
+    /// krescue could not read a file.
     Unreadable,
     /// Records are damaged, here and in `more` places.
-    Damage {
-        more: usize,
-    },
+    Damage { more: usize },
+    /// The disk of a log dir has had I/O errors.
     FailingDisk,
-    Refill,
+    /// A volume would be full again soon after the start.
+    VolumeRefills,
+    /// The cause of the last failure may remain.
     LastStop,
     /// Nothing is wrong, but Kafka must fetch the partitions of a whole log dir.
     NewDisk,
-    Caution {
-        warnings: usize,
-        unchecked: usize,
-    },
+    /// No single problem decides. There are only these numbers of warnings and skipped checks, which may be 0.
+    NoMainProblem { warnings: usize, unchecked: usize },
 }
 
 impl StartAssessment {
     /// Gives the verdict on a start. Only this function says SAFE TO START.
-    pub(crate) fn of<'a>(problems: impl Iterator<Item = &'a Problem>, sources: &CheckSources) -> Self {
-        let missing = sources.missing(START_SOURCES);
-        let out_of_reach = sources.out_of_reach();
+    pub(crate) fn assess<'a>(problems: impl Iterator<Item = &'a Problem>, sources: &CheckSources) -> Self {
+        let missing = sources.missing_problems(START_SOURCES);
+        let inaccessible_sources = sources.out_of_reach();
         let unread_txn_segments = sources.unread_txn_segments;
         let mut by_impact: BTreeMap<StartupImpact, Vec<&Problem>> = BTreeMap::new();
         for problem in problems {
@@ -175,57 +172,63 @@ impl StartAssessment {
             }
             Some(StartupImpact::Note) | None => StartVerdict::SafeToStart,
         };
-        let with = |impact| by_impact.get(&impact).map_or(&[][..], Vec::as_slice);
-        let damage = with(StartupImpact::Damage);
-        let warnings = with(StartupImpact::Warning);
-        let unchecked = with(StartupImpact::Unchecked);
+        let with_impact = |impact| by_impact.get(&impact).map_or(&[][..], Vec::as_slice);
+        let damage = with_impact(StartupImpact::Damage);
+        let warnings = with_impact(StartupImpact::Warning);
+        let unchecked = with_impact(StartupImpact::Unchecked);
         let warning = |kind| warnings.iter().copied().find(|problem| problem.kind == kind);
-        let main = (with(StartupImpact::Fatal).first().map(|problem| (StartCause::Failure, *problem)))
-            .or_else(|| worst_loss(with(StartupImpact::DataLoss)))
-            .or_else(|| {
-                Some((StartCause::Unreadable, unchecked.iter().copied().find(|problem| is_unreadable(problem))?))
-            })
+        let failure = with_impact(StartupImpact::Fatal).first().copied();
+        let unreadable = unchecked.iter().copied().find(|problem| is_unreadable(problem));
+        let failing_disk = warnings.iter().copied().find(|problem| problem.finding.code == FindingCode::FailedDisk);
+        let new_disk =
+            with_impact(StartupImpact::Note).iter().copied().find(|problem| problem.kind == ProblemKind::NewDisk);
+        let is_safe = verdict == StartVerdict::SafeToStart;
+        // The first of these that exists is the main cause.
+        let main = (failure.map(|problem| (StartCause::Failure, problem)))
+            .or_else(|| worst_loss(with_impact(StartupImpact::DataLoss)))
+            .or_else(|| Some((StartCause::Unreadable, unreadable?)))
             .or_else(|| damage.first().map(|problem| (StartCause::Damage { more: damage.len() - 1 }, *problem)))
-            .or_else(|| {
-                let failing = warnings.iter().find(|problem| problem.finding.code == FindingCode::FailedDisk)?;
-                Some((StartCause::FailingDisk, *failing))
-            })
-            .or_else(|| Some((StartCause::Refill, warning(ProblemKind::CleanerCopy)?)))
-            .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
+            .or_else(|| Some((StartCause::FailingDisk, failing_disk?)))
+            .or_else(|| Some((StartCause::VolumeRefills, warning(ProblemKind::CleanerCopy)?)))
+            .or_else(|| Some((StartCause::VolumeRefills, warning(ProblemKind::Refills)?)))
             .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
-            .or_else(|| {
-                let note = with(StartupImpact::Note).iter().find(|problem| problem.kind == ProblemKind::NewDisk)?;
-                (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
-            });
+            .or_else(|| if is_safe { Some((StartCause::NewDisk, new_disk?)) } else { None });
         if let Some((cause, problem)) = main {
-            return Self { verdict, cause, problem: Some(problem.clone()), out_of_reach, unread_txn_segments };
+            return Self {
+                verdict,
+                cause,
+                main_problem: Some(problem.clone()),
+                inaccessible_sources,
+                unread_txn_segments,
+            };
         }
-        // The segments after a truncation are shown as a part of it.
+        // A dropped segment is part of a truncation and is not counted. Any warning still makes the count at least 1.
         let counted = warnings.iter().filter(|problem| problem.finding.code != FindingCode::SegmentDropped).count();
-        let cause = StartCause::Caution { warnings: counted.max(warnings.len().min(1)), unchecked: unchecked.len() };
-        let problem = warnings.first().or(unchecked.first()).copied().cloned();
-        Self { verdict, cause, problem, out_of_reach, unread_txn_segments }
+        let cause =
+            StartCause::NoMainProblem { warnings: counted.max(warnings.len().min(1)), unchecked: unchecked.len() };
+        let main_problem = warnings.first().or(unchecked.first()).copied().cloned();
+        Self { verdict, cause, main_problem, inaccessible_sources, unread_txn_segments }
     }
 }
 
 /// Returns the cause for a start that loses data, with a problem of the partition or log dir that loses most records.
 fn worst_loss<'a>(losses: &[&'a Problem]) -> Option<(StartCause, &'a Problem)> {
     let first = *losses.first()?;
+    // Kafka would rename whole partitions to `-stray` and create empty ones, which is reported as a failure.
     if first.at_startup == StartupEffect::MarksStray {
         return Some((StartCause::Failure, first));
     }
-    let mut records: BTreeMap<Option<String>, (u64, &Problem)> = BTreeMap::new();
+    let mut lost_by_place: BTreeMap<Option<String>, (u64, &Problem)> = BTreeMap::new();
     for problem in losses {
-        let (sum, _) = records.entry(subject(problem)).or_insert((0, problem));
+        let (sum, _) = lost_by_place.entry(partition_or_dir(problem)).or_insert((0, problem));
         *sum = sum.saturating_add(problem.finding.lost_records.unwrap_or(0));
     }
-    let (worst, (valid, problem)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
-    let places = std::iter::once(worst).chain(records.keys().filter(|place| *place != worst));
-    Some((StartCause::Loss { places: places.cloned().collect(), has_valid_records: *valid > 0 }, problem))
+    let (worst, (lost_records, problem)) = lost_by_place.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
+    let places = std::iter::once(worst).chain(lost_by_place.keys().filter(|place| *place != worst));
+    Some((StartCause::Loss { places: places.cloned().collect(), has_valid_records: *lost_records > 0 }, problem))
 }
 
-/// Returns the partition of a problem, else its log dir.
-pub(crate) fn subject(problem: &Problem) -> Option<String> {
+pub(crate) fn partition_or_dir(problem: &Problem) -> Option<String> {
     let dir = || Some(problem.dir.as_ref()?.display().to_string());
     problem.partition.clone().or_else(dir)
 }
@@ -246,18 +249,16 @@ pub(crate) enum CheckProgress {
 /// How urgent a situation is. It decides the color of a verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
-    /// There is nothing to do.
     Fine,
-    /// Something is in progress.
-    Busy,
-    /// The operator has something to do.
-    Work,
+    InProgress,
+    NeedsAction,
     /// Data or availability is at risk.
     Danger,
 }
 
+/// The verdict on a broker in any state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Label {
+pub(crate) enum VerdictLabel {
     Checking,
     /// The verdict of `preflight` on a stopped broker.
     Start(StartVerdict),
@@ -280,7 +281,7 @@ pub(crate) enum Label {
     NoBroker,
 }
 
-impl Label {
+impl VerdictLabel {
     pub(crate) const DO_NOT_START: Self = Self::Start(StartVerdict::DoNotStart);
     pub(crate) const START_WITH_CARE: Self = Self::Start(StartVerdict::StartWithCare);
 
@@ -304,19 +305,18 @@ impl Label {
         }
     }
 
-    /// Returns the name in JSON and in the metrics, which is a contract. It has one value for a broker without a
-    /// problem.
-    pub(crate) fn name(self) -> String {
+    /// Returns the name in JSON and in the metrics, which must not change. HEALTHY and UNKNOWN share one.
+    pub(crate) fn json_name(self) -> String {
         match self {
             Self::Healthy | Self::Unknown => "running".to_owned(),
-            Self::WritesFail => Self::Degraded.name(),
+            Self::WritesFail => Self::Degraded.json_name(),
             label => label.text().to_lowercase().replace(' ', "_"),
         }
     }
 
-    /// Returns the verdict that a status line names. A name alone never shows that a broker is healthy.
-    pub(crate) fn of_name(name: &str) -> Self {
-        let known = [
+    /// Parses the verdict in another host's JSON status. `running` gives UNKNOWN, because it does not prove HEALTHY.
+    pub(crate) fn from_json_name(name: &str) -> Self {
+        let labels = [
             Self::Checking,
             Self::DO_NOT_START,
             Self::START_WITH_CARE,
@@ -330,18 +330,18 @@ impl Label {
             Self::DiskFull,
             Self::Degraded,
         ];
-        known.into_iter().find(|label| label.name() == name).unwrap_or(Self::Unknown)
+        labels.into_iter().find(|label| label.json_name() == name).unwrap_or(Self::Unknown)
     }
 
     pub(crate) fn urgency(self) -> Urgency {
         match self {
             Self::Healthy | Self::Started | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
-            Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
+            Self::Checking | Self::Starting | Self::Stopping => Urgency::InProgress,
             Self::Start(StartVerdict::StartWithCare)
             | Self::CatchingUp
             | Self::DiskFilling
             | Self::Degraded
-            | Self::Unknown => Urgency::Work,
+            | Self::Unknown => Urgency::NeedsAction,
             Self::Start(StartVerdict::DoNotStart)
             | Self::CrashLoop
             | Self::StartupFailed
@@ -367,6 +367,8 @@ impl Label {
             return Self::DO_NOT_START;
         }
         match plan {
+            // An outside-only plan deletes no file of Kafka, so the broker still serves the volume. Any other plan that
+            // runs `beside_broker` frees a log dir that the broker has taken offline.
             Some(plan) if plan.is_outside_only() => Self::DiskFilling,
             Some(plan) if plan.beside_broker => Self::DiskFull,
             _ => Self::DO_NOT_START,

@@ -13,67 +13,66 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::confirm::Phrase;
 use crate::present::review::PlanReview;
 
-const YES_OR_NO: &str = "Apply this plan? y/N ";
-
 /// Checks whether a person can answer. The question goes to standard error, and the answer comes from standard input.
 pub(super) fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Prints the warning about a plan's loss, and asks for the answer that its risk requires: `y`, or an exact phrase.
-pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
+pub(super) fn ask_to_apply(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
     let confirmation = review.confirmation(host);
-    let question = match (&confirmation.shown, &confirmation.meaning) {
-        (Phrase::Yes, _) => YES_OR_NO.to_owned(),
+    let question = match (&confirmation.phrase, &confirmation.meaning) {
+        (Phrase::Yes, _) => "Apply this plan? y/N ".to_owned(),
         (Phrase::Exactly(text), None) => format!("Type \"{text}\" to apply this plan: "),
         (Phrase::Exactly(text), Some(meaning)) => format!("Type \"{text}\" ({meaning}) to apply this plan: "),
     };
     let warning = review.warning().map(|warning| danger(warning).to_string());
-    let question = output::lines(warning.into_iter().chain([question]));
-    typed(&question, |typed| confirmation.accepts(typed))
+    let question = output::join_lines(warning.into_iter().chain([question]));
+    prompt(&question, |answer| confirmation.accepts(answer))
 }
 
-pub(super) fn ask_for_any(question: &str, phrases: &[&str]) -> Result<(), OpError> {
-    typed(question, |typed| phrases.iter().any(|phrase| Phrase::Exactly((*phrase).to_owned()).accepts(typed)))
+/// Asks `question`, and refuses unless the answer is one of `phrases`.
+pub(super) fn ask_for_phrase(question: &str, phrases: &[&str]) -> Result<(), OpError> {
+    prompt(question, |answer| phrases.iter().any(|phrase| Phrase::Exactly((*phrase).to_owned()).accepts(answer)))
 }
 
-fn typed(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpError> {
+fn prompt(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpError> {
     let mut err = output::stderr();
     // This fails if the input is not a terminal, and then nothing was typed ahead.
     let _ = tcflush(io::stdin(), QueueSelector::IFlush);
     write!(err, "{question}")?;
     err.flush()?;
-    let mut typed = String::new();
-    io::stdin().lock().read_line(&mut typed)?;
-    if !typed.ends_with('\n') {
+    let mut answer = String::new();
+    io::stdin().lock().read_line(&mut answer)?;
+    if !answer.ends_with('\n') {
         writeln!(err)?;
     }
     output::status_line::question_answered();
-    if accepts(&typed) {
+    if accepts(&answer) {
         return Ok(());
     }
     Err(OpError::refused("the change was not confirmed").code(ErrorCode::NotConfirmed).hint("Nothing was changed."))
 }
 
-/// Refuses `--apply` for the reasons that are known before any log dir is read. `like_kafka` is `--like-kafka`.
-pub(super) fn check_allowed(
+/// Refuses `--apply` if the host's policy forbids it or nobody can confirm it. `like_kafka` is `--like-kafka`.
+pub(super) fn check_apply_allowed(
     context: &Context,
     command: &str,
-    answers: &ApplyArgs,
+    apply_args: &ApplyArgs,
     like_kafka: bool,
 ) -> Result<(), OpError> {
     let policy = &context.settings.policy;
-    let yes_to_all = if answers.yes_to_all { policy.forbids_yes_to_all() } else { None };
-    let kafka_repair = if like_kafka { policy.forbids_like_kafka() } else { None };
-    check_may_change(context, command, yes_to_all.or(kafka_repair))?;
-    if answers.yes.is_none() && !answers.yes_to_all {
-        check_answer()?;
+    let yes_to_all_ban = if apply_args.yes_to_all { policy.forbids_yes_to_all() } else { None };
+    let like_kafka_ban = if like_kafka { policy.forbids_like_kafka() } else { None };
+    check_may_change(context, command, yes_to_all_ban.or(like_kafka_ban))?;
+    if apply_args.yes.is_none() && !apply_args.yes_to_all {
+        check_can_ask()?;
     }
     Ok(())
 }
 
 /// Refuses a change that needs a confirmation if there is no terminal to ask on.
-pub(super) fn check_answer() -> Result<(), OpError> {
+pub(super) fn check_can_ask() -> Result<(), OpError> {
     if can_ask() {
         return Ok(());
     }

@@ -10,7 +10,7 @@ use crate::disk::forbid_changes;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::state_dir::default_in_pod;
 use crate::ops::{Context, DataOrigin, ErrorCode, OpError, clock, demo_folder};
-use crate::settings::{SYSTEM_FILE, SettingFlags, Settings, broker_login, broker_login_ban};
+use crate::settings::{SYSTEM_SETTINGS_FILE, SettingFlags, Settings, broker_login, broker_login_ban};
 use crate::terms::broker_login::{LOGIN_KEY, PURPOSE, general_step, set_step};
 use crate::terms::{CommandLine, GlobalOptions};
 
@@ -19,13 +19,9 @@ impl Context {
     /// It also sets two limits for the whole process: a demo stays in its folder, and a read-only run changes nothing.
     pub(crate) fn read(global: &GlobalArgs, flags: SettingFlags) -> Result<Self, OpError> {
         let mut switches = flags.switches;
-        for (on, name) in
-            [(global.read_only, "--read-only"), (global.allow_write, "--allow-write"), (global.ascii, "--ascii")]
-        {
-            if on {
-                switches.push(name);
-            }
-        }
+        let global_switches =
+            [(global.read_only, "--read-only"), (global.allow_write, "--allow-write"), (global.ascii, "--ascii")];
+        switches.extend(global_switches.into_iter().filter_map(|(is_set, name)| is_set.then_some(name)));
         let flags = SettingFlags {
             config: global.config.clone(),
             log_dirs: global.log_dirs.clone(),
@@ -36,31 +32,32 @@ impl Context {
             switches,
             ..flags
         };
-        let settings = Settings::read(Path::new(SYSTEM_FILE), std::env::vars_os(), &flags)?;
+        let settings = Settings::read(Path::new(SYSTEM_SETTINGS_FILE), std::env::vars_os(), &flags)?;
         let log_dirs = settings.log_dirs.iter().flat_map(|dirs| &dirs.value);
-        let others = settings.config.iter().chain(&settings.state_dir);
-        demo_folder::disable_network_inside(log_dirs.chain(others.map(|path| &path.value)));
+        let other_paths = settings.config_file.iter().chain(&settings.state_dir);
+        demo_folder::disable_network_inside(log_dirs.chain(other_paths.map(|path| &path.value)));
         if let Some(state_dir) = &settings.state_dir {
             demo_folder::confine_by_state_dir(&state_dir.value);
         }
-        let mut this = Self {
+        let mut context = Self {
             settings,
             now: global.now.unwrap_or_else(clock::now),
-            now_given: global.now.is_some(),
-            whose: DataOrigin::Broker,
-            host: host_name(),
+            is_now_given: global.now.is_some(),
+            data_origin: DataOrigin::Broker,
+            host_name: host_name(),
             mirror: MirrorSources::default(),
             bootstrap: global.bootstrap.clone(),
             command_config: global.command_config.clone().or_else(command_config_variable),
         };
-        this.enter_demo()?;
-        if let Some(dir) = default_in_pod(&this) {
-            this.settings.state_dir = Some(dir);
+        // If the broker's files are in a demo's folder, take the demo's clock, host name and cluster.
+        context.enter_demo()?;
+        if let Some(dir) = default_in_pod(&context) {
+            context.settings.state_dir = Some(dir);
         }
-        if let Some(why) = this.forbidden() {
+        if let Some(why) = context.read_only_reason() {
             forbid_changes(&why);
         }
-        Ok(this)
+        Ok(context)
     }
 }
 
@@ -76,7 +73,7 @@ fn command_config_variable() -> Option<PathBuf> {
 /// that suggests this option after a failed login. `words` are the command line, with the program's name first.
 pub(super) fn choose_login(global: &GlobalArgs, console: Console, words: &[OsString]) -> Result<(), OpError> {
     if !global.broker_login {
-        set_step(login_offer(console, words));
+        set_step(broker_login_hint(console, words));
         return Ok(());
     }
     if global.command_config.is_some() {
@@ -93,7 +90,7 @@ pub(super) fn choose_login(global: &GlobalArgs, console: Console, words: &[OsStr
 }
 
 /// Returns the hint that suggests `--broker-login`: a key in the dashboard, or else this command with that option.
-fn login_offer(console: Console, words: &[OsString]) -> String {
+fn broker_login_hint(console: Console, words: &[OsString]) -> String {
     if console == Console::Dashboard {
         return format!("To {PURPOSE}, press {LOGIN_KEY} in any pane.");
     }

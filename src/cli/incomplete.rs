@@ -15,32 +15,31 @@ use crate::present::offline::request::Request;
 use crate::terms::CommandLine;
 
 /// Inspects the broker as the complete command does, and refuses unless it is stopped.
-pub(super) fn stopped_broker(context: &Context) -> Result<Host, OpError> {
+pub(super) fn inspect_stopped_broker(context: &Context) -> Result<Host, OpError> {
     let host = Host::find(context, HostAccess::PLAN_WITH_METADATA)?;
     check_stopped(&host)?;
     Ok(host)
 }
 
-/// Adds `alternative` to the refusal for a running broker.
-pub(super) fn when_running(error: OpError, alternative: String) -> OpError {
-    if error.code == ErrorCode::BrokerRunning { error.hint(alternative) } else { error }
+pub(super) fn with_hint_if_running(error: OpError, hint: String) -> OpError {
+    if error.code == ErrorCode::BrokerRunning { error.hint(hint) } else { error }
 }
 
-/// Makes a *trial plan*: the real plan of `request`, checked as for an apply, but neither stored nor applied.
-pub(super) fn try_plan(
+/// Makes the real plan of `request` and checks it as for an apply, but neither stores nor applies it.
+pub(super) fn make_trial_plan(
     context: &Context,
     host: &Host,
     request: &Request,
     observer: &mut dyn Observer,
 ) -> Result<Option<RecoveryPlan>, OpError> {
-    // A trial passes the checks of an apply, which refuse `--now`. This list is only a preview for that time.
-    let context = &Context { now_given: false, ..context.clone() };
-    let mut planner = OfflinePlanner { context, host, purpose: PlanPurpose::Trial, earlier: None, observer };
-    Ok(planner.plan(request)?.map(|draft| draft.made.plan))
+    // The checks of an apply would refuse `--now`, but a list of choices may be a preview for that time.
+    let context = &Context { is_now_given: false, ..context.clone() };
+    let mut planner = OfflinePlanner { context, host, purpose: PlanPurpose::Trial, earlier_scan: None, observer };
+    Ok(planner.plan(request)?.map(|draft| draft.draft.plan))
 }
 
 /// Writes a command with the global options of this run.
-pub(super) fn write_command(err: &mut dyn Write, context: &Context, command: CommandLine) -> io::Result<()> {
+pub(super) fn write_choice_command(err: &mut dyn Write, context: &Context, command: CommandLine) -> io::Result<()> {
     let line = command.with(&planning_options(context));
     writeln!(err, "  {}", output::command(line))
 }

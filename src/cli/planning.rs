@@ -1,7 +1,6 @@
-//! Makes a plan while showing its progress, and describes the run that it belongs to.
+//! What commands share while they inspect a broker: the choice of the broker, the first line of JSON, and the progress.
 //!
-//! The observers here show the progress of the scans that `ops` starts. A *candidate* is a broker that was found on
-//! this host.
+//! `ops` starts each scan in the background, and hands it to an observer from this file, which waits for its plan.
 
 use std::collections::BTreeSet;
 use std::sync::mpsc::RecvTimeoutError;
@@ -14,8 +13,10 @@ use crate::ops::check::CheckObserver;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
 /// Returns the only broker, and warns of each file or process that may be another one but could not be inspected.
-pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<BrokerCandidate, OpError> {
+pub(super) fn only_candidate_with_warnings(found: SearchResult) -> Result<BrokerCandidate, OpError> {
     if found.candidates.len() == 1 {
         found.notes.iter().for_each(super::output::warn);
     }
@@ -32,8 +33,8 @@ impl Host {
             command,
             kafka_version: self.version.version.to_string(),
             version_source: self.version.source.clone(),
-            now: self.now(context).rfc3339(),
-            host: context.host.clone(),
+            now: self.plan_time(context).rfc3339(),
+            host: context.host_name.clone(),
             node_id: self.node_id(),
             cluster_id: self.identity.cluster_id.clone(),
             config: broker.path.as_ref().map(|path| path.display().to_string()),
@@ -57,51 +58,47 @@ pub(super) struct ScanProgress;
 
 impl Observer for ScanProgress {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, |_| Ok(()))
+        wait_for_draft_plan(handle, |_| Ok(()))
     }
 }
 
-/// Waits for a plan that is being made, and shows its progress.
-pub(super) fn follow(
+/// Waits for a plan that is being made, and shows its progress. `on_line` gets each update, to print it as JSON.
+pub(super) fn wait_for_draft_plan(
     handle: PlanHandle,
     mut on_line: impl FnMut(ProgressLine) -> Result<(), OpError>,
 ) -> Result<DraftPlan, OpError> {
     let mut progress = ProgressReport::start();
     while !handle.is_finished() {
         // Findings are printed in order from the finished plan, so an event only wakes this loop.
-        if let Err(RecvTimeoutError::Disconnected) = handle.events().recv_timeout(TICK) {
+        if let Err(RecvTimeoutError::Disconnected) = handle.events().recv_timeout(POLL_INTERVAL) {
             break;
         }
-        if let Some(line) = progress.tick(&handle.progress()) {
+        if let Some(line) = progress.show_if_due(&handle.progress()) {
             on_line(line)?;
         }
     }
     Ok(handle.join()?)
 }
 
-/// How often the counters are polled.
-const TICK: Duration = Duration::from_millis(50);
-
-/// Shows only the progress of a check.
+/// Shows only the progress of a check. `wants_outline` returns the topics that a route must spare, which are none.
 pub(super) enum CheckProgressObserver {
-    /// The caller wants only the verdict.
-    Verdict,
-    /// The caller also wants all steps until the broker serves.
-    Route,
+    VerdictOnly,
+    /// The caller also wants the *route*: all steps until the broker serves.
+    WithRoute,
 }
 
 impl Observer for CheckProgressObserver {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, |_| Ok(()))
+        wait_for_draft_plan(handle, |_| Ok(()))
     }
 }
 
 impl CheckObserver for CheckProgressObserver {
     fn wants_step(&self) -> bool {
-        matches!(self, Self::Route)
+        matches!(self, Self::WithRoute)
     }
 
     fn wants_outline(&self) -> Option<BTreeSet<String>> {
-        matches!(self, Self::Route).then(BTreeSet::new)
+        matches!(self, Self::WithRoute).then(BTreeSet::new)
     }
 }

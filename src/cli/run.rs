@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal as _, Write};
 
 use super::args::GlobalArgs;
-use super::args::command::{Command, Incomplete, Invocation};
+use super::args::command::{Command, IncompleteCommand, Invocation};
 use super::command::metadata::{MetadataArgs, MetadataCommand};
 use super::command::{
     accept_loss, audit, balance, cleanup, completions, cordon, dashboard, delete_records, demo, dump, elect, evacuate,
@@ -17,9 +17,9 @@ use super::command::{
 };
 use super::context::choose_login;
 use super::help;
-use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line};
+use super::output::{self, AsciiWriter, EscapingWriter, IgnoreBrokenPipe, status_line};
 use super::report::JsonReport;
-use crate::host::encoding::hidden_settings;
+use crate::host::encoding::encoding_warning;
 use crate::host::names::{check_partition_paths, select_on_host};
 use crate::host::topics::topic_config_problems;
 use crate::host::{SearchResult, choose_node};
@@ -35,17 +35,9 @@ use crate::terms::printable::{is_unprintable, printable};
 /// into an [`ExitCode`](std::process::ExitCode).
 pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let words: Vec<OsString> = words.into_iter().collect();
-    if let Some(pod) = crate::host::pod::Pod::of_session() {
-        pod.enter();
-    }
-    // This must happen before any thread starts.
-    crate::client::linking::use_built_in_lookups();
-    if let Some(path) = crate::settings::jvm_properties().get("-Djava.security.krb5.conf") {
-        crate::client::use_kerberos_config(path.as_ref());
-    }
-    crate::observe::container_engine::allow_engine_clients();
-    choose_node(Invocation::node_in(&words));
-    let mut invocation = match Invocation::parse_leniently(&words) {
+    set_up_process();
+    choose_node(Invocation::node_option_in(&words));
+    let mut invocation = match Invocation::parse_allowing_incomplete(&words) {
         Ok(invocation) => invocation,
         Err(error) => {
             // clap reports `--help` and `--version` as errors with exit code 0.
@@ -56,19 +48,8 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let options = invocation.output_options();
     output::configure(options);
     crate::terms::rights::set_root(nix::unistd::geteuid().is_root());
-    let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
-    // Output is cut to one page, except for the audit log and an incomplete command, whose choices go to standard
-    // error.
-    let is_whole = matches!(invocation.command, Some(Command::Audit(_) | Command::Incomplete(_)));
-    let stdout = output::FoldingWriter::new(stdout, !(is_whole || output::verbose() || invocation.prints_data()));
-    let mut out: Box<dyn Write> = if options.ascii && !invocation.prints_data() {
-        Box::new(TextWriter(AsciiWriter(stdout)))
-    } else if invocation.is_for_programs() {
-        Box::new(stdout)
-    } else {
-        Box::new(TextWriter(stdout))
-    };
-    let heartbeat = invocation.heartbeat().map(status_line::start);
+    let mut out = open_stdout(&invocation, options.ascii);
+    let heartbeat = invocation.heartbeat_mode().map(status_line::start_heartbeat);
     let result = execute(&mut invocation, &words, &mut out);
     drop(heartbeat);
     let exit = result.unwrap_or_else(|error| {
@@ -87,6 +68,37 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     exit
 }
 
+/// Makes the process-wide settings. This must happen before any thread starts.
+fn set_up_process() {
+    if let Some(pod) = crate::host::pod::Pod::current() {
+        pod.prepare_process();
+    }
+    // The static binary must not load the modules of `nsswitch.conf`. One of another glibc would crash it.
+    crate::client::linking::use_built_in_lookups();
+    if let Some(path) = crate::settings::tool_jvm_properties().get("-Djava.security.krb5.conf") {
+        crate::client::use_kerberos_config(path.as_ref());
+    }
+    // Only the binary may run the clients of container engines. A program that uses the library runs none.
+    crate::observe::container_engine::allow_engine_clients();
+}
+
+/// Returns standard output. In text for people, control characters are escaped, and a long report is *folded*: the
+/// parts that the command has marked as optional are left out until it fits one page.
+fn open_stdout(invocation: &Invocation, is_ascii: bool) -> Box<dyn Write> {
+    let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
+    // The choices of an incomplete command go to standard error, where nothing would remove the marks for folding.
+    let is_never_folded = matches!(invocation.command, Some(Command::Audit(_) | Command::Incomplete(_)));
+    let folds = !(is_never_folded || output::verbose() || invocation.prints_verbatim_data());
+    let stdout = output::FoldingWriter::new(stdout, folds);
+    if is_ascii && !invocation.prints_verbatim_data() {
+        Box::new(EscapingWriter(AsciiWriter(stdout)))
+    } else if invocation.prints_machine_format() {
+        Box::new(stdout)
+    } else {
+        Box::new(EscapingWriter(stdout))
+    }
+}
+
 /// Prints clap's help or error. clap repeats arguments as they are, so those with control characters are escaped.
 fn print_usage_error(error: &clap::Error, words: &[OsString]) {
     let words = words.iter().map(|word| word.to_string_lossy());
@@ -101,6 +113,7 @@ fn print_usage_error(error: &clap::Error, words: &[OsString]) {
     };
 }
 
+/// Starts logging, checks the shared options, runs the command and flushes its output.
 fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write) -> Result<Exit, OpError> {
     let log_file = invocation.global.log_file.as_deref();
     output::start_logging(log_file, invocation.console())?;
@@ -120,32 +133,33 @@ fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write)
         "Starting"
     );
     choose_login(&invocation.global, invocation.console(), words)?;
-    let unreported = check_options(invocation)?;
+    let warning_on_failure = check_options(invocation)?;
     let is_terminal = io::stdout().is_terminal();
-    let exit = narrow(invocation).and_then(|()| match &invocation.command {
+    let exit = select_named_partitions(invocation).and_then(|()| match &invocation.command {
         Some(command) => dispatch(command, &invocation.global, out),
-        None => without_command(&invocation.global, out).map_err(suggest_demo),
+        None => run_without_command(&invocation.global, out).map_err(suggest_demo),
     });
-    let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
-    let ended = if invocation.prints_data() { out.flush() } else { output::verdict::finish(out) };
+    let exit = exit.inspect_err(|_| warning_on_failure.iter().for_each(warn_of_finding))?;
+    // A report ends by repeating its verdict if that has scrolled off the screen.
+    let flushed = if invocation.prints_verbatim_data() { out.flush() } else { output::verdict::flush_and_repeat(out) };
     // A terminal refuses the rest only after it has hung up, which is no failure of the command.
-    ended.or_else(|error| if is_terminal { Ok(()) } else { Err(error) })?;
+    flushed.or_else(|error| if is_terminal { Ok(()) } else { Err(error) })?;
     Ok(exit)
 }
 
-/// Adds the topics and partitions among the plain arguments to the command's own selection.
-fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
+/// Adds the topics and partitions among the positional arguments to those that the command's options select.
+fn select_named_partitions(invocation: &mut Invocation) -> Result<(), OpError> {
     let (names, selected) = match &mut invocation.command {
         Some(Command::Scan(args)) => (&args.names, &mut args.partition),
         Some(Command::Verify(args)) => (&args.names, &mut args.partition),
         Some(Command::Segments(args)) => (&args.names, &mut args.partition),
         Some(Command::Recover(args)) => (&args.names, &mut args.partition),
         Some(Command::Cleanup(args)) if !args.names.is_empty() => {
-            let only = args.past_retention.as_mut().ok_or_else(|| {
+            let selected = args.past_retention.as_mut().ok_or_else(|| {
                 OpError::usage("only cleanup --past-retention can be narrowed to a topic or partition")
                     .hint("With --free, --from-topic TOPIC names the topic that may lose valid records.")
             })?;
-            only.extend_from_slice(&args.names);
+            selected.extend_from_slice(&args.names);
             return Ok(());
         }
         _ => return Ok(()),
@@ -165,9 +179,10 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
     // A wrong `--node` fails here, or a command that also works without a broker would ignore it. A job is exempt,
     // because it has its log dirs already.
     if global.node.is_some() && !matches!(command, Some(Command::Job(_))) {
-        SearchResult::to_check(&Context::read(global, SettingFlags::default())?)?;
+        SearchResult::find_leniently(&Context::read(global, SettingFlags::default())?)?;
     }
     warn_of_unused_topic_config(invocation);
+    // The parser takes a number this small as milliseconds, which is probably not what the operator meant.
     if let Some(now) = global.now.filter(|now| (1..1_000_000_000).contains(&now.0)) {
         output::warn(format!("--now {} is a number of milliseconds, which means {}.", now.0, now.rfc3339()));
     }
@@ -176,18 +191,16 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
         check_partition_paths(&context, &invocation.partition_paths)?;
     }
     if global.record.is_some() && !matches!(command, None | Some(Command::Watch(_))) {
-        return Err(OpError::usage(format!(
-            "--record works only with the dashboard and with `{}`",
-            CommandLine::watch()
-        )));
+        let watch = CommandLine::watch();
+        return Err(OpError::usage(format!("--record works only with the dashboard and with `{watch}`")));
     }
     Ok(warn_of_hidden_settings(invocation))
 }
 
 /// Returns whether a command needs no warning about the files with settings, because it lists them among its findings.
-fn lists_setting_findings(args: &Invocation) -> bool {
+fn lists_setting_findings(invocation: &Invocation) -> bool {
     matches!(
-        args.command,
+        invocation.command,
         Some(
             Command::Scan(_)
                 | Command::Recover(_)
@@ -207,47 +220,44 @@ fn lists_setting_findings(args: &Invocation) -> bool {
 }
 
 /// Warns on standard error about unused lines of `--topic-config`, unless the command lists them among its findings.
-fn warn_of_unused_topic_config(args: &Invocation) {
-    if lists_setting_findings(args) {
+fn warn_of_unused_topic_config(invocation: &Invocation) {
+    if lists_setting_findings(invocation) {
         return;
     }
     // The command itself reports settings that cannot be read.
-    let Ok(context) = Context::read(&args.global, SettingFlags::default()) else {
-        return;
-    };
-    for finding in topic_config_problems(&context) {
-        warn(&finding);
+    if let Ok(context) = Context::read(&invocation.global, SettingFlags::default()) {
+        topic_config_problems(&context).iter().for_each(warn_of_finding);
     }
 }
 
-/// Warns about properties files whose encoding hides settings.
+/// Warns about properties files whose encoding hides settings, and about connectors in `--mm2` that are not running.
 ///
-/// Most commands list the warning about `--config` among their findings. It is then returned, for the case that the
-/// command fails before that.
-fn warn_of_hidden_settings(args: &Invocation) -> Option<Finding> {
-    let mm2 = match &args.command {
+/// Most commands list the warning about `--config` among their findings. For those it is returned instead, to be
+/// printed only if the command fails.
+fn warn_of_hidden_settings(invocation: &Invocation) -> Option<Finding> {
+    let mm2_file = match &invocation.command {
         Some(Command::Mirror(mirror)) => mirror.sources.mm2.as_deref(),
         _ => None,
     };
-    mm2.into_iter().flat_map(halted_connectors).for_each(output::warn);
-    let others = [args.global.command_config.as_deref(), mm2];
-    for finding in others.into_iter().flatten().filter_map(hidden_settings) {
-        warn(&finding);
+    mm2_file.into_iter().flat_map(halted_connectors).for_each(output::warn);
+    let other_files = [invocation.global.command_config.as_deref(), mm2_file];
+    for finding in other_files.into_iter().flatten().filter_map(encoding_warning) {
+        warn_of_finding(&finding);
     }
-    let finding = hidden_settings(args.global.config.as_deref()?)?;
-    if lists_setting_findings(args) || matches!(args.command, Some(Command::Preflight(_))) {
+    let finding = encoding_warning(invocation.global.config.as_deref()?)?;
+    if lists_setting_findings(invocation) || matches!(invocation.command, Some(Command::Preflight(_))) {
         return Some(finding);
     }
-    warn(&finding);
+    warn_of_finding(&finding);
     None
 }
 
-fn warn(finding: &Finding) {
+fn warn_of_finding(finding: &Finding) {
     output::warn(format!("{}. {}", finding.text, finding.next).trim_end());
 }
 
 /// Opens the dashboard, or prints the status if there is no terminal.
-fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn run_without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let context = Context::read(global, SettingFlags::default())?;
     if dashboard::has_terminal() {
         return dashboard::show_host(context, global.record.clone());
@@ -263,81 +273,82 @@ fn suggest_demo(error: OpError) -> OpError {
     }
 }
 
-fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
-    out.write_all(help::topic(name).unwrap_or_default().to_string().as_bytes())?;
+fn print_help_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
+    out.write_all(help::topic_text(name).unwrap_or_default().to_string().as_bytes())?;
     Ok(Exit::Ok)
 }
 
 fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let with_rate = |rate, quarantine| {
-        let flags = SettingFlags { quarantine, rate, ..SettingFlags::default() };
-        Context::read(global, flags)
-    };
-    let with_quarantine = |quarantine| with_rate(None, quarantine);
-    let plain = || with_quarantine(None);
+    let with_flags =
+        |rate, quarantine| Context::read(global, SettingFlags { quarantine, rate, ..SettingFlags::default() });
+    let with_rate = |rate| with_flags(rate, None);
+    let with_quarantine = |quarantine| with_flags(None, quarantine);
+    let context = || with_flags(None, None);
     match command {
-        Command::Scan(args) => scan::scan(&with_rate(args.rate, None)?, args, out),
+        Command::Scan(args) => scan::scan(&with_rate(args.rate)?, args, out),
         Command::Recover(args) => recover::recover(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Salvage(args) => salvage::salvage(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Truncate(args) => truncate::truncate(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Verify(args) => verify::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out),
+        Command::Verify(args) => verify::verify(&with_flags(args.rate, args.quarantine.clone())?, args, out),
         Command::Preflight(args) => preflight::preflight(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Prescan(args) => prescan::prescan(&with_rate(args.rate, None)?, args, out),
-        Command::Undo(args) => undo::undo(&plain()?, args, out),
+        Command::Prescan(args) => prescan::prescan(&with_rate(args.rate)?, args, out),
+        Command::Undo(args) => undo::undo(&context()?, args, out),
         Command::Metadata(args) => metadata::metadata(&with_quarantine(args.quarantine())?, args, out),
-        Command::Segments(args) => segments::segments(&with_rate(args.rate, None)?, args, out),
+        Command::Segments(args) => segments::segments(&with_rate(args.rate)?, args, out),
         Command::Dump(args) => {
             let depth = if args.records { dump::DumpDepth::Records } else { dump::DumpDepth::Batches };
             dump::dump(&args.file, depth, args.json, out)
         }
-        Command::Export(args) => export::export(&with_rate(args.rate, None)?, args),
+        Command::Export(args) => export::export(&with_rate(args.rate)?, args),
         Command::RescuePod(args) => rescue_pod::rescue_pod(args, global, out),
-        Command::Status(args) => status::status(&plain()?, args, out),
+        Command::Status(args) => status::status(&context()?, args, out),
         Command::Cleanup(args) => cleanup::cleanup(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Volumes(args) => volumes::volumes(&plain()?, args, out),
-        Command::Replicas(args) => replicas::replicas(&plain()?, args, out),
-        Command::Watch(args) => watch::watch(&plain()?, args, global.record.as_deref(), out),
+        Command::Volumes(args) => volumes::volumes(&context()?, args, out),
+        Command::Replicas(args) => replicas::replicas(&context()?, args, out),
+        Command::Watch(args) => watch::watch(&context()?, args, global.record.as_deref(), out),
         Command::Replay(args) => replay::replay(args, global, out),
-        Command::Retention(args) => retention::retention(&plain()?, args, out),
-        Command::DeleteRecords(args) => delete_records::delete_records(&plain()?, args, out),
-        Command::Quota(args) => quota::quota(&plain()?, args, out),
-        Command::Move(args) => move_replica::move_replica(&plain()?, args, out),
-        Command::Balance(args) => balance::balance(&plain()?, args, out),
-        Command::Transactions(args) => transactions::transactions(&plain()?, args, out),
-        Command::Cordon(args) => cordon::cordon(&plain()?, args, out),
+        Command::Retention(args) => retention::retention(&context()?, args, out),
+        Command::DeleteRecords(args) => delete_records::delete_records(&context()?, args, out),
+        Command::Quota(args) => quota::quota(&context()?, args, out),
+        Command::Move(args) => move_replica::move_replica(&context()?, args, out),
+        Command::Balance(args) => balance::balance(&context()?, args, out),
+        Command::Transactions(args) => transactions::transactions(&context()?, args, out),
+        Command::Cordon(args) => cordon::cordon(&context()?, args, out),
         Command::Quarantine(action) => quarantine::quarantine(action, global, out),
-        Command::Mirror(args) => mirror::mirror(&plain()?, args, out),
-        Command::Audit(args) => audit::audit(&plain()?, args, out),
-        Command::Jobs(args) => jobs::jobs(&plain()?, args, out),
-        Command::Stop(args) => stop::stop(&plain()?, args, out),
-        Command::Job(args) => job::job(&plain()?, args),
-        Command::Completions(args) => completions::completions(args, help::documented(), out),
-        Command::Man => man::man(help::documented(), out),
+        Command::Mirror(args) => mirror::mirror(&context()?, args, out),
+        Command::Audit(args) => audit::audit(&context()?, args, out),
+        Command::Jobs(args) => jobs::jobs(&context()?, args, out),
+        Command::Stop(args) => stop::stop(&context()?, args, out),
+        Command::Job(args) => job::job(&context()?, args),
+        Command::Completions(args) => completions::completions(args, help::grammar_with_help(), out),
+        Command::Man => man::man(help::grammar_with_help(), out),
         Command::AcceptLoss(args) => accept_loss::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Evacuate(args) => evacuate::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Elect(args) => elect::elect(&plain()?, args, out),
-        Command::Groups(args) => groups::groups(&plain()?, args, out),
+        Command::Elect(args) => elect::elect(&context()?, args, out),
+        Command::Groups(args) => groups::groups(&context()?, args, out),
         Command::Explain(args) => explain::explain(&args.code, args.json, out),
-        Command::Json => print_topic("json", out),
-        Command::Options => print_topic("options", out),
+        Command::Json => print_help_topic("json", out),
+        Command::Options => print_help_topic("options", out),
         Command::Incomplete(incomplete) => Ok(list_choices(incomplete, global)),
         Command::Demo(args) => demo::demo(args, global),
     }
 }
 
 /// Lists what an incomplete command can do on this broker, and returns the exit code of a usage error.
-fn list_choices(incomplete: &Incomplete, global: &GlobalArgs) -> Exit {
+fn list_choices(incomplete: &IncompleteCommand, global: &GlobalArgs) -> Exit {
     let (subcommand, choice) = match incomplete {
-        Incomplete::Undo => (Subcommand::Undo, "the plan to undo"),
-        Incomplete::Cleanup(_) => (Subcommand::Cleanup, "what to delete"),
-        Incomplete::Truncate(_) => (Subcommand::Truncate, "where to truncate"),
+        IncompleteCommand::Undo => (Subcommand::Undo, "the plan to undo"),
+        IncompleteCommand::Cleanup(_) => (Subcommand::Cleanup, "what to delete"),
+        IncompleteCommand::Truncate(_) => (Subcommand::Truncate, "where to truncate"),
     };
     let err = &mut output::stderr();
     let _ = writeln!(err, "Choose {choice}.\n");
     let listed = Context::read(global, SettingFlags::default()).and_then(|context| match incomplete {
-        Incomplete::Undo => quarantine::quarantine_ls(&context, &quarantine::LsArgs { json: false }, err).map(drop),
-        Incomplete::Cleanup(on) => cleanup::list_cleanups(&context, on.as_deref(), err),
-        Incomplete::Truncate(partition) => truncate::list_truncations(&context, partition, err),
+        IncompleteCommand::Undo => {
+            quarantine::quarantine_ls(&context, &quarantine::LsArgs { json: false }, err).map(drop)
+        }
+        IncompleteCommand::Cleanup(log_dir) => cleanup::list_cleanups(&context, log_dir.as_deref(), err),
+        IncompleteCommand::Truncate(partition) => truncate::list_truncations(&context, partition, err),
     });
     if let Err(error) = listed {
         let _ = error.write(err);

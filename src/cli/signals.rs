@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use nix::sys::signal::{SigSet, Signal};
 
+/// A flag that is set once either signal has arrived.
 #[derive(Debug, Clone, Default)]
 pub(super) struct StopSignal(Arc<AtomicBool>);
 
@@ -12,18 +13,19 @@ impl StopSignal {
     /// Starts to catch the signals. Call this before starting a job, whose process installs its own handling.
     ///
     /// A lost terminal (SIGHUP) still ends this process, and the job keeps running.
-    pub(super) fn on_signals() -> Self {
-        let this = Self::default();
+    pub(super) fn catch_signals() -> Self {
+        let stop = Self::default();
         let signals = SigSet::from_iter([Signal::SIGINT, Signal::SIGTERM]);
+        // Blocked signals no longer end the process. They wait until the thread below takes them.
         if signals.thread_block().is_ok() {
-            let flag = Arc::clone(&this.0);
+            let flag = Arc::clone(&stop.0);
             std::thread::spawn(move || {
                 while signals.wait().is_ok() {
                     flag.store(true, Ordering::Relaxed);
                 }
             });
         }
-        this
+        stop
     }
 
     pub(super) fn flag(&self) -> &Arc<AtomicBool> {

@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-/// The host and port on which a broker listens.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Address {
     /// A host name or an IP address. An IPv6 address has no brackets.
@@ -15,14 +14,15 @@ impl Address {
     /// Parses `HOST:PORT` or `[IPV6]:PORT`, with an optional `PROTOCOL://` prefix.
     pub fn parse(text: &str) -> Result<Self, String> {
         let error = || format!("\"{text}\" is not of the form HOST:PORT");
-        let bare = text.trim();
-        let bare = bare.split_once("://").map_or(bare, |(_, rest)| rest);
-        let (host, port) = bare.rsplit_once(':').ok_or_else(error)?;
-        let inner = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-        let host = inner.unwrap_or(host);
+        let trimmed = text.trim();
+        let host_and_port = trimmed.split_once("://").map_or(trimmed, |(_, rest)| rest);
+        let (host, port) = host_and_port.rsplit_once(':').ok_or_else(error)?;
+        let in_brackets = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+        let host = in_brackets.unwrap_or(host);
         let port: u16 = port.parse().map_err(|_| error())?;
-        let clean = !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
-        if !clean || port == 0 || (inner.is_none() && host.contains(':')) {
+        let is_valid_host = !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
+        let is_ipv6_without_brackets = in_brackets.is_none() && host.contains(':');
+        if !is_valid_host || is_ipv6_without_brackets || port == 0 {
             return Err(error());
         }
         Ok(Self { host: host.to_owned(), port })

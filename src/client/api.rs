@@ -1,9 +1,13 @@
 //! The requests that krescue sends, each with the layout of its response (Kafka's message definitions, 2.8 to 4.x).
+//!
+//! A response is checked against its layout before it is decoded, so that a false length cannot exhaust the memory. A
+//! layout lists the wire types in the order of Kafka's `*Response.json`. `all`, `since` and `between` give the versions
+//! that have a field. To add a request, add an `api!` line, and an entry in `decode_any`.
 
 use kafka_protocol::messages;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
-use super::shape::Kind::{Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts};
+use super::shape::WireType::{Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts};
 use super::shape::{Shape, ShapeField, all, between, since};
 
 /// A request type, with its API key and its response type.
@@ -17,7 +21,8 @@ pub trait Api: Message + Encodable + HeaderVersion + 'static {
     type Response: Message + Decodable + HeaderVersion;
 }
 
-/// Implements [`Api`] from the key, the name, the highest version, the first flexible version and the layout.
+/// Implements [`Api`] from the key, the name, the highest version, the first flexible version (32767 for none), the
+/// layout, and optionally the tagged fields that the decoder knows.
 macro_rules! api {
     ($request:ident => $response:ident, $key:literal, $name:literal, ..=$max:literal, $flexible:literal,
      $fields:expr) => {
@@ -29,11 +34,7 @@ macro_rules! api {
             const KEY: i16 = $key;
             const NAME: &'static str = $name;
             const MAX: i16 = $max;
-            const SHAPE: Shape = Shape {
-                flexible: $flexible,
-                fields: $fields,
-                tagged: $tagged,
-            };
+            const SHAPE: Shape = Shape { first_flexible_version: $flexible, fields: $fields, tagged: $tagged };
             type Response = messages::$response;
         }
     };
@@ -310,43 +311,43 @@ pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::fra
     fn decode<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<(), MessageError> {
         decode_response::<A>(frame, version, correlation).map(|_| ())
     }
-    fn of<A: Api>() -> (i16, Decode) {
+    fn decoder<A: Api>() -> (i16, Decode) {
         (A::KEY, decode::<A>)
     }
-    let all = [
-        of::<messages::ApiVersionsRequest>(),
-        of::<messages::SaslHandshakeRequest>(),
-        of::<messages::SaslAuthenticateRequest>(),
-        of::<messages::MetadataRequest>(),
-        of::<messages::DescribeTopicPartitionsRequest>(),
-        of::<messages::ListOffsetsRequest>(),
-        of::<messages::DescribeLogDirsRequest>(),
-        of::<messages::OffsetForLeaderEpochRequest>(),
-        of::<messages::DescribeConfigsRequest>(),
-        of::<messages::IncrementalAlterConfigsRequest>(),
-        of::<messages::DeleteRecordsRequest>(),
-        of::<messages::AlterReplicaLogDirsRequest>(),
-        of::<messages::DescribeClientQuotasRequest>(),
-        of::<messages::AlterClientQuotasRequest>(),
-        of::<messages::DescribeQuorumRequest>(),
-        of::<messages::ListGroupsRequest>(),
-        of::<messages::OffsetFetchRequest>(),
-        of::<messages::DescribeGroupsRequest>(),
-        of::<messages::ConsumerGroupDescribeRequest>(),
-        of::<messages::FindCoordinatorRequest>(),
-        of::<messages::OffsetCommitRequest>(),
-        of::<messages::DescribeAclsRequest>(),
-        of::<messages::DescribeProducersRequest>(),
-        of::<messages::FetchRequest>(),
-        of::<messages::ListTransactionsRequest>(),
-        of::<messages::DescribeTransactionsRequest>(),
-        of::<messages::WriteTxnMarkersRequest>(),
-        of::<messages::FetchSnapshotRequest>(),
-        of::<messages::ElectLeadersRequest>(),
-        of::<messages::AlterPartitionReassignmentsRequest>(),
-        of::<messages::ListPartitionReassignmentsRequest>(),
+    let decoders = [
+        decoder::<messages::ApiVersionsRequest>(),
+        decoder::<messages::SaslHandshakeRequest>(),
+        decoder::<messages::SaslAuthenticateRequest>(),
+        decoder::<messages::MetadataRequest>(),
+        decoder::<messages::DescribeTopicPartitionsRequest>(),
+        decoder::<messages::ListOffsetsRequest>(),
+        decoder::<messages::DescribeLogDirsRequest>(),
+        decoder::<messages::OffsetForLeaderEpochRequest>(),
+        decoder::<messages::DescribeConfigsRequest>(),
+        decoder::<messages::IncrementalAlterConfigsRequest>(),
+        decoder::<messages::DeleteRecordsRequest>(),
+        decoder::<messages::AlterReplicaLogDirsRequest>(),
+        decoder::<messages::DescribeClientQuotasRequest>(),
+        decoder::<messages::AlterClientQuotasRequest>(),
+        decoder::<messages::DescribeQuorumRequest>(),
+        decoder::<messages::ListGroupsRequest>(),
+        decoder::<messages::OffsetFetchRequest>(),
+        decoder::<messages::DescribeGroupsRequest>(),
+        decoder::<messages::ConsumerGroupDescribeRequest>(),
+        decoder::<messages::FindCoordinatorRequest>(),
+        decoder::<messages::OffsetCommitRequest>(),
+        decoder::<messages::DescribeAclsRequest>(),
+        decoder::<messages::DescribeProducersRequest>(),
+        decoder::<messages::FetchRequest>(),
+        decoder::<messages::ListTransactionsRequest>(),
+        decoder::<messages::DescribeTransactionsRequest>(),
+        decoder::<messages::WriteTxnMarkersRequest>(),
+        decoder::<messages::FetchSnapshotRequest>(),
+        decoder::<messages::ElectLeadersRequest>(),
+        decoder::<messages::AlterPartitionReassignmentsRequest>(),
+        decoder::<messages::ListPartitionReassignmentsRequest>(),
     ];
-    let found = all.iter().find(|(known, _)| *known == key);
+    let found = decoders.iter().find(|(api_key, _)| *api_key == key);
     let (_, decode) = found.ok_or_else(|| MessageError::Value(format!("no API {key}")))?;
     decode(frame, version, 1)
 }

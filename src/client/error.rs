@@ -60,7 +60,6 @@ pub enum ClientError {
     },
     #[error("the TLS handshake with {address} failed")]
     Tls { address: String, source: io::Error },
-    /// The client's configuration cannot be used.
     #[error("{key}: {cause}")]
     Config {
         /// The name of the setting, with its line number if known.
@@ -116,23 +115,22 @@ impl KafkaError {
     pub(crate) const GROUP_ID_NOT_FOUND: Self = Self(69);
     pub(crate) const ELECTION_NOT_NEEDED: Self = Self(84);
 
-    /// Returns the error of `code`; `None` for 0.
-    pub fn of(code: i16) -> Option<Self> {
+    /// Returns `None` for 0, which means success.
+    pub fn from_code(code: i16) -> Option<Self> {
         (code != 0).then_some(Self(code))
     }
 
-    /// Works like [`Self::of`], for a result.
-    pub(super) fn check(code: i16) -> Result<(), Self> {
-        Self::of(code).map_or(Ok(()), Err)
+    /// Returns `Ok` for 0, and otherwise the error of `code`.
+    pub(super) fn check_code(code: i16) -> Result<(), Self> {
+        Self::from_code(code).map_or(Ok(()), Err)
     }
 
     /// Returns the error of the operation `what`, which a broker has answered with this code.
-    pub(crate) fn refusing(self, what: String) -> ClientError {
+    pub(crate) fn into_refusal(self, what: String) -> ClientError {
         ClientError::Refused { what, code: self, message: None }
     }
 
-    /// Checks whether an ACL has denied the request.
-    pub(crate) fn is_denial(self) -> bool {
+    pub(crate) fn is_acl_denial(self) -> bool {
         const GROUP_AUTHORIZATION_FAILED: KafkaError = KafkaError(30);
         matches!(
             self,
@@ -183,7 +181,7 @@ impl ClientError {
 
     /// Returns whether the request definitely had no effect. After a timeout or a lost response it may have been
     /// applied.
-    pub fn is_definite(&self) -> bool {
+    pub fn had_no_effect(&self) -> bool {
         match self {
             Self::Refused { code, .. } => !code.is_retriable() && *code != KafkaError::UNKNOWN_SERVER_ERROR,
             Self::Unsupported { .. } | Self::NotRecorded { .. } => true,
@@ -191,6 +189,7 @@ impl ClientError {
         }
     }
 
+    /// Returns the message followed by its causes, separated by colons.
     pub(crate) fn in_one_line(&self) -> String {
         let mut text = self.to_string();
         let mut next = std::error::Error::source(self);

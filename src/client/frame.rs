@@ -19,13 +19,12 @@ use crate::format::{Cursor, FormatError};
 pub const MAX_FRAME: usize = crate::terms::limits::RESPONSE.len();
 /// The minimum frame size: a correlation id.
 const MIN_FRAME: usize = 4;
-const LENGTH_LEN: usize = 4;
+const LENGTH_PREFIX_LEN: usize = 4;
 
 /// The version of `Fetch` that reads the metadata log. It is the first that names topics by id, which a controller
 /// requires. All other fetches name topics by name, and stop at [`Api::MAX`].
 pub(super) const METADATA_FETCH_VERSION: i16 = 13;
 
-/// A frame length outside the range that a broker sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the response declares a length of {length} bytes, outside the valid range of {MIN_FRAME} to {MAX_FRAME}")]
 pub struct FrameError {
@@ -50,26 +49,25 @@ impl FrameReader {
     /// Returns the next complete frame without its length prefix, or `None` if more bytes are needed.
     /// After an implausible length, the stream cannot be used.
     pub fn next_frame(&mut self) -> Result<Option<Vec<u8>>, FrameError> {
-        let Some(length) = self.pending.first_chunk::<LENGTH_LEN>() else {
+        let Some(length) = self.pending.first_chunk::<LENGTH_PREFIX_LEN>() else {
             return Ok(None);
         };
         let length = i32::from_be_bytes(*length);
-        let body = usize::try_from(length)
+        let body_len = usize::try_from(length)
             .ok()
-            .filter(|body| (MIN_FRAME..=MAX_FRAME).contains(body))
+            .filter(|body_len| (MIN_FRAME..=MAX_FRAME).contains(body_len))
             .ok_or(FrameError { length })?;
-        let end = LENGTH_LEN + body;
+        let end = LENGTH_PREFIX_LEN + body_len;
         if self.pending.len() < end {
             return Ok(None);
         }
         let rest = self.pending.split_off(end);
         let mut frame = std::mem::replace(&mut self.pending, rest);
-        frame.drain(..LENGTH_LEN);
+        frame.drain(..LENGTH_PREFIX_LEN);
         Ok(Some(frame))
     }
 }
 
-/// The reason why a frame is not a valid response to the request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MessageError {
     /// The frame responds to a different request.
@@ -107,23 +105,24 @@ pub(super) fn encode_request<A: Api>(
 /// Decodes the response to a request of `version`.
 /// No memory is allocated for elements that the frame declares but does not contain.
 pub fn decode_response<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<A::Response, MessageError> {
-    if version > A::MAX && (A::KEY, version) != (FetchRequest::KEY, METADATA_FETCH_VERSION) {
+    let is_metadata_fetch = A::KEY == FetchRequest::KEY && version == METADATA_FETCH_VERSION;
+    if version > A::MAX && !is_metadata_fetch {
         return Err(MessageError::Value(format!("krescue does not use version {version}")));
     }
-    let header = <A::Response as HeaderVersion>::header_version(version);
+    let header_version = <A::Response as HeaderVersion>::header_version(version);
     let mut cursor = Cursor::new(frame);
     let got = cursor.i32()?;
     if got != correlation {
         return Err(MessageError::Correlation { got, asked: correlation });
     }
-    if header >= 1 {
+    if header_version >= 1 {
         cursor.skip_tagged_fields()?;
     }
     A::SHAPE.check(cursor.rest(), version)?;
-    let value = |error: &dyn std::fmt::Display| MessageError::Value(error.to_string());
+    let invalid_value = |error: &dyn std::fmt::Display| MessageError::Value(error.to_string());
     let mut bytes = Bytes::copy_from_slice(frame);
-    ResponseHeader::decode(&mut bytes, header).map_err(|error| value(&error))?;
-    A::Response::decode(&mut bytes, version).map_err(|error| value(&error))
+    ResponseHeader::decode(&mut bytes, header_version).map_err(|error| invalid_value(&error))?;
+    A::Response::decode(&mut bytes, version).map_err(|error| invalid_value(&error))
 }
 
 #[cfg(test)]

@@ -14,14 +14,13 @@ use tokio_rustls::rustls;
 
 use super::address::Address;
 use super::error::ClientError;
-use super::keys::shown;
+use super::keys::safe_excerpt;
 use super::transport::Stream;
 use crate::terms::limits::{self, Limit};
 
 const MAX_HEADERS: usize = 128;
 
-/// An `http` or `https` URL.
-pub(crate) struct Url {
+pub(crate) struct HttpUrl {
     pub(super) is_tls: bool,
     /// The host and the optional port, as written.
     authority: String,
@@ -30,12 +29,11 @@ pub(crate) struct Url {
     target: String,
 }
 
-pub(crate) struct Response {
+pub(crate) struct HttpResponse {
     pub(crate) status: u16,
     pub(crate) body: Vec<u8>,
 }
 
-/// The reason why a request got no response.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum HttpError {
     #[error("{}", .0.in_one_line())]
@@ -50,7 +48,7 @@ pub(crate) enum HttpError {
     TooLarge(Limit),
 }
 
-impl Url {
+impl HttpUrl {
     /// Parses a URL. Returns `None` for another scheme, and for a user name before the host.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (scheme, rest) = text.split_once("://")?;
@@ -75,23 +73,23 @@ impl Url {
     }
 
     /// Returns the `http` URL of `target`, which is a path with an optional query.
-    pub(crate) fn plain(address: Address, target: &str) -> Self {
+    pub(crate) fn without_tls(address: Address, target: &str) -> Self {
         Self { is_tls: false, authority: address.to_string(), address, target: target.to_owned() }
     }
 
-    /// Requests a [plain](Self::plain) URL.
-    pub(crate) async fn get(&self) -> Result<Response, HttpError> {
+    /// Sends a GET request without TLS, whatever the scheme is.
+    pub(crate) async fn get(&self) -> Result<HttpResponse, HttpError> {
         let request = format!("{}Accept: */*\r\n\r\n", self.request_head("GET"));
         self.exchange(None, &request, limits::RESPONSE).await
     }
 
     /// Sends `form` to a token endpoint.
-    pub(super) async fn post(
+    pub(super) async fn post_form(
         &self,
         tls: Option<&Arc<rustls::ClientConfig>>,
         authorization: &str,
         form: &str,
-    ) -> Result<Response, HttpError> {
+    ) -> Result<HttpResponse, HttpError> {
         let request = format!(
             "{}Authorization: {authorization}\r\nAccept: application/json\r\n\
              Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {}\r\n\r\n{form}",
@@ -114,7 +112,7 @@ impl Url {
         tls: Option<&Arc<rustls::ClientConfig>>,
         request: &str,
         limit: Limit,
-    ) -> Result<Response, HttpError> {
+    ) -> Result<HttpResponse, HttpError> {
         let mut stream = Stream::open(&self.address, tls).await.map_err(HttpError::Connect)?;
         stream.send(request.as_bytes()).await?;
         let mut received = Vec::new();
@@ -126,7 +124,7 @@ impl Url {
                 Err(error) if error.kind() == ErrorKind::UnexpectedEof => true,
                 Err(error) => return Err(error.into()),
             };
-            match Response::parse(&received, is_closed)? {
+            match HttpResponse::parse(&received, is_closed)? {
                 Some(response) => return Ok(response),
                 None if is_closed => return Err(HttpError::Incomplete),
                 None => {}
@@ -137,15 +135,15 @@ impl Url {
 }
 
 /// Shows the URL without its query, which may hold a key.
-impl fmt::Display for Url {
+impl fmt::Display for HttpUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scheme = if self.is_tls { "https" } else { "http" };
         let path = self.target.split('?').next().unwrap_or_default();
-        write!(f, "{scheme}://{}{}", self.authority, shown(path))
+        write!(f, "{scheme}://{}{}", self.authority, safe_excerpt(path))
     }
 }
 
-impl Response {
+impl HttpResponse {
     /// Parses the bytes that have arrived. Returns `None` if more are needed.
     pub(crate) fn parse(bytes: &[u8], is_closed: bool) -> Result<Option<Self>, HttpError> {
         let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
@@ -166,6 +164,7 @@ impl Response {
             let found = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
             found.map(|header| String::from_utf8_lossy(header.value).trim().to_ascii_lowercase())
         };
+        // These statuses never have a body.
         let body = if matches!(status, 101 | 204 | 304) {
             Some(Vec::new())
         } else if header("transfer-encoding").is_some_and(|coding| coding == "chunked") {
@@ -193,7 +192,7 @@ fn join_chunks(mut bytes: &[u8]) -> Result<Option<Vec<u8>>, httparse::InvalidChu
             break;
         };
         chunks.push(chunk);
-        bytes = rest.get(2..).unwrap_or_default();
+        bytes = rest.get("\r\n".len()..).unwrap_or_default();
     }
     Ok(None)
 }
@@ -226,24 +225,24 @@ mod tests {
         ] {
             let bytes = whole.as_bytes();
             for len in 0..bytes.len() {
-                assert!(Response::parse(&bytes[..len], true).unwrap().is_none(), "{len}");
+                assert!(HttpResponse::parse(&bytes[..len], true).unwrap().is_none(), "{len}");
             }
-            assert_eq!(Response::parse(bytes, false).unwrap().unwrap().body, b"hello");
+            assert_eq!(HttpResponse::parse(bytes, false).unwrap().unwrap().body, b"hello");
         }
         let unsized_body = b"HTTP/1.0 401 No\r\n\r\nhello";
-        assert!(Response::parse(unsized_body, false).unwrap().is_none());
-        assert_eq!(Response::parse(unsized_body, true).unwrap().unwrap().status, 401);
-        assert!(Response::parse(b"SSH-2.0-OpenSSH\r\n", false).is_err());
+        assert!(HttpResponse::parse(unsized_body, false).unwrap().is_none());
+        assert_eq!(HttpResponse::parse(unsized_body, true).unwrap().unwrap().status, 401);
+        assert!(HttpResponse::parse(b"SSH-2.0-OpenSSH\r\n", false).is_err());
     }
 
     #[test]
     fn a_url_has_a_default_port_and_hides_its_query() {
-        let url = Url::parse("https://[::1]/token?key=secret#top").unwrap();
+        let url = HttpUrl::parse("https://[::1]/token?key=secret#top").unwrap();
         assert_eq!((url.address.host.as_str(), url.address.port), ("::1", 443));
         assert_eq!(url.target, "/token?key=secret");
         assert_eq!(url.to_string(), "https://[::1]/token");
         for text in ["ftp://a/", "http://u:p@a/", "http://a/b\r\nX: y", "http://", "http://a:x/"] {
-            assert!(Url::parse(text).is_none(), "{text}");
+            assert!(HttpUrl::parse(text).is_none(), "{text}");
         }
     }
 }

@@ -11,10 +11,9 @@
 use std::iter::Peekable;
 use std::str::Chars;
 
-use super::secret::Secret;
+use super::keys::Secret;
 use crate::format::properties::{Properties, Property};
 
-/// The credentials of a SASL login.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SaslLogin {
     /// The user name, or the id of a delegation token.
@@ -22,12 +21,12 @@ pub(crate) struct SaslLogin {
     /// The password, or the HMAC of a delegation token.
     pub password: Secret,
     /// Whether it is a delegation token (`tokenauth="true"`, SCRAM only).
-    pub token: bool,
+    pub is_delegation_token: bool,
 }
 
 impl SaslLogin {
     /// Returns the credentials among the options of a PLAIN or SCRAM module.
-    pub(super) fn of(module: &LoginModule) -> Result<Self, String> {
+    pub(super) fn from_module(module: &LoginModule) -> Result<Self, String> {
         let option = |name| {
             let value = module.options.get(name);
             value.ok_or_else(|| format!("the {name} option is missing"))
@@ -36,7 +35,7 @@ impl SaslLogin {
         Ok(Self {
             username: option("username")?.to_owned(),
             password: Secret::new(option("password")?),
-            token: token.is_some_and(|value| value.eq_ignore_ascii_case("true")),
+            is_delegation_token: token.is_some_and(|value| value.eq_ignore_ascii_case("true")),
         })
     }
 }
@@ -52,14 +51,14 @@ enum Token {
     /// A word or a quoted string.
     Text(String),
     /// One of `=`, `;`, `{` and `}`.
-    Sign(char),
+    Symbol(char),
 }
 
 /// Splits text into tokens, and skips Java's comments.
 struct Tokens<'a> {
     chars: Peekable<Chars<'a>>,
     /// The characters that are tokens of their own.
-    signs: &'static str,
+    symbols: &'static str,
     line: usize,
     /// Whether a text without quotes was not one word to Java's `StreamTokenizer`.
     lacks_quotes: bool,
@@ -70,13 +69,13 @@ impl LoginModule {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let mut tokens = Tokens::new(text, "=;");
         match tokens.next()? {
-            Some(Token::Text(class)) => Self::read(class, &mut tokens),
+            Some(Token::Text(class)) => Self::read_after_class(class, &mut tokens),
             _ => Err("expected the class of a login module".to_owned()),
         }
     }
 
     /// Checks the value of `sasl.jaas.config` by the rules of Kafka, which are stricter than those of [`Self::parse`].
-    pub(super) fn check_like_kafka(text: &str) -> Result<Self, String> {
+    pub(super) fn parse_like_kafka(text: &str) -> Result<Self, String> {
         const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
         let module = Self::parse(text)?;
         let mut tokens = Tokens::new(text, "=;");
@@ -87,17 +86,17 @@ impl LoginModule {
         if tokens.lacks_quotes {
             return Err("a value that has a special character or starts with a digit needs quotes".to_owned());
         }
-        if all.iter().position(|token| *token == Token::Sign(';')) != Some(all.len() - 1) {
+        if all.iter().position(|token| *token == Token::Symbol(';')) != Some(all.len() - 1) {
             return Err("expected one login module, with a semicolon at its end".to_owned());
         }
         Ok(module)
     }
 
-    /// Returns the modules of the first of the `wanted` sections that a JAAS file has.
-    pub(super) fn parse_file(text: &str, wanted: &[&str]) -> Result<Vec<Self>, String> {
-        for name in wanted {
+    /// Returns the modules of the first of `section_names` that a JAAS file has.
+    pub(super) fn parse_file(text: &str, section_names: &[&str]) -> Result<Vec<Self>, String> {
+        for name in section_names {
             let mut tokens = Tokens::new(text.trim_start_matches('\u{feff}'), "=;{}");
-            match Self::section(&mut tokens, name) {
+            match Self::find_section(&mut tokens, name) {
                 Ok(Some(modules)) if modules.is_empty() => {
                     return Err(format!("the {name} section has no login module"));
                 }
@@ -106,26 +105,26 @@ impl LoginModule {
                 Err(cause) => return Err(format!("line {}: {cause}", tokens.line)),
             }
         }
-        Err(format!("the file has no {} section", wanted.join(" or ")))
+        Err(format!("the file has no {} section", section_names.join(" or ")))
     }
 
-    fn section(tokens: &mut Tokens<'_>, wanted: &str) -> Result<Option<Vec<Self>>, String> {
+    fn find_section(tokens: &mut Tokens<'_>, section_name: &str) -> Result<Option<Vec<Self>>, String> {
         while let Some(name) = tokens.next()? {
-            if name == Token::Sign(';') {
+            if name == Token::Symbol(';') {
                 continue;
             }
-            if tokens.next()? != Some(Token::Sign('{')) {
-                return Err(format!("expected a section such as {wanted} {{ ... }};"));
+            if tokens.next()? != Some(Token::Symbol('{')) {
+                return Err(format!("expected a section such as {section_name} {{ ... }};"));
             }
             let mut modules = Vec::new();
             loop {
                 match tokens.next()? {
-                    Some(Token::Sign('}')) => break,
-                    Some(Token::Text(class)) => modules.push(Self::read(class, tokens)?),
+                    Some(Token::Symbol('}')) => break,
+                    Some(Token::Text(class)) => modules.push(Self::read_after_class(class, tokens)?),
                     _ => return Err("expected a login module or }".to_owned()),
                 }
             }
-            if name == Token::Text(wanted.to_owned()) {
+            if name == Token::Text(section_name.to_owned()) {
                 return Ok(Some(modules));
             }
         }
@@ -133,18 +132,18 @@ impl LoginModule {
     }
 
     /// Reads the control flag and the options, up to the semicolon.
-    fn read(class: String, tokens: &mut Tokens<'_>) -> Result<Self, String> {
+    fn read_after_class(class: String, tokens: &mut Tokens<'_>) -> Result<Self, String> {
         if !matches!(tokens.next()?, Some(Token::Text(_))) {
             return Err("expected the class of a login module and a flag such as required".to_owned());
         }
         let mut entries = Vec::new();
         loop {
             let key = match tokens.next()? {
-                None | Some(Token::Sign(';')) => break,
+                None | Some(Token::Symbol(';')) => break,
                 Some(Token::Text(key)) => key,
-                Some(Token::Sign(_)) => return Err("expected an option or a semicolon".to_owned()),
+                Some(Token::Symbol(_)) => return Err("expected an option or a semicolon".to_owned()),
             };
-            let (Some(Token::Sign('=')), Some(Token::Text(value))) = (tokens.next()?, tokens.next()?) else {
+            let (Some(Token::Symbol('=')), Some(Token::Text(value))) = (tokens.next()?, tokens.next()?) else {
                 return Err("an option has no value: write each as NAME=\"VALUE\"".to_owned());
             };
             entries.push(Property { key, value, line: 0 });
@@ -154,13 +153,17 @@ impl LoginModule {
     }
 
     /// Replaces `${NAME}` in the options with a system property, as Java does in a JAAS file.
-    pub(super) fn expand<'a>(&mut self, property: impl Fn(&str) -> Option<&'a str>) -> Result<(), String> {
+    pub(super) fn expand_system_properties<'a>(
+        &mut self,
+        property: impl Fn(&str) -> Option<&'a str>,
+    ) -> Result<(), String> {
         for option in &mut self.options.entries {
             let mut expanded = String::new();
             let mut rest = option.value.as_str();
             while let Some((before, opened)) = rest.split_once("${")
                 && let Some((name, after)) = opened.split_once('}')
             {
+                // `${/}` stands for the file separator.
                 let value = if name == "/" { Some("/") } else { property(name) };
                 let value = value.ok_or(
                     "an option refers to a system property with ${NAME}, but KAFKA_OPTS has no -DNAME=VALUE for it",
@@ -174,7 +177,7 @@ impl LoginModule {
     }
 }
 
-/// A comment may follow a word without a space.
+/// Checks whether Java's `StreamTokenizer` reads `text` as one word. A comment may follow a word without a space.
 fn is_java_word(text: &str) -> bool {
     let word = text.split("/*").next().unwrap_or(text);
     let is_letter = |c: char| c.is_ascii_alphabetic() || "_$".contains(c) || !c.is_ascii();
@@ -182,9 +185,9 @@ fn is_java_word(text: &str) -> bool {
 }
 
 impl<'a> Tokens<'a> {
-    fn new(text: &'a str, signs: &'static str) -> Self {
+    fn new(text: &'a str, symbols: &'static str) -> Self {
         let chars = text.chars().peekable();
-        Self { chars, signs, line: 1, lacks_quotes: false }
+        Self { chars, symbols, line: 1, lacks_quotes: false }
     }
 
     fn next_char(&mut self) -> Option<char> {
@@ -194,7 +197,7 @@ impl<'a> Tokens<'a> {
     }
 
     fn next(&mut self) -> Result<Option<Token>, String> {
-        let signs = self.signs;
+        let symbols = self.symbols;
         while let Some(first) = self.next_char() {
             match first {
                 _ if first.is_whitespace() => {}
@@ -206,11 +209,11 @@ impl<'a> Tokens<'a> {
                         && !(next == '*' && self.chars.next_if_eq(&'/').is_some())
                     {}
                 }
-                _ if signs.contains(first) => return Ok(Some(Token::Sign(first))),
-                '"' | '\'' => return self.quoted(first).map(|text| Some(Token::Text(text))),
+                _ if symbols.contains(first) => return Ok(Some(Token::Symbol(first))),
+                '"' | '\'' => return self.read_quoted(first).map(|text| Some(Token::Text(text))),
                 _ => {
-                    let goes_on = |c: &char| !c.is_whitespace() && !signs.contains(*c) && !matches!(c, '"' | '\'');
-                    let rest = std::iter::from_fn(|| self.chars.next_if(goes_on));
+                    let is_in_word = |c: &char| !c.is_whitespace() && !symbols.contains(*c) && !matches!(c, '"' | '\'');
+                    let rest = std::iter::from_fn(|| self.chars.next_if(is_in_word));
                     let word: String = std::iter::once(first).chain(rest).collect();
                     self.lacks_quotes |= !is_java_word(&word);
                     return Ok(Some(Token::Text(word)));
@@ -222,12 +225,12 @@ impl<'a> Tokens<'a> {
 
     /// Reads up to the closing quote. A line break is an error: a secret from a config provider
     /// often ends with one, and must not be sent with it.
-    fn quoted(&mut self, quote: char) -> Result<String, String> {
+    fn read_quoted(&mut self, quote: char) -> Result<String, String> {
         let mut text = String::new();
         loop {
             match self.chars.next() {
                 Some(end) if end == quote => return Ok(text),
-                Some('\\') => text.extend(self.escaped()),
+                Some('\\') => text.extend(self.read_escape()),
                 Some('\n' | '\r') => {
                     return Err("a quoted value has a line break, or its closing quote is missing".to_owned());
                 }
@@ -238,14 +241,16 @@ impl<'a> Tokens<'a> {
     }
 
     /// Reads what follows a backslash, with the escapes of Java's `StreamTokenizer`.
-    fn escaped(&mut self) -> Option<char> {
+    fn read_escape(&mut self) -> Option<char> {
         let first = self.next_char()?;
         let Some(mut code) = first.to_digit(8) else {
             let mut controls = "abfnrtv".chars().zip("\x07\x08\x0c\n\r\t\x0b".chars());
             let control = controls.find(|(letter, _)| *letter == first);
             return Some(control.map_or(first, |(_, control)| control));
         };
-        for _ in 0..if first <= '3' { 2 } else { 1 } {
+        // An octal escape is at most `\377`.
+        let max_more_digits = if first <= '3' { 2 } else { 1 };
+        for _ in 0..max_more_digits {
             if let Some(digit) = self.chars.next_if(|next| next.is_digit(8)) {
                 code = code * 8 + digit.to_digit(8)?;
             }
@@ -259,7 +264,7 @@ mod tests {
     use super::*;
 
     fn login(text: &str) -> Result<SaslLogin, String> {
-        SaslLogin::of(&LoginModule::parse(text)?)
+        SaslLogin::from_module(&LoginModule::parse(text)?)
     }
 
     #[test]
@@ -269,7 +274,7 @@ mod tests {
         let found = login(text).unwrap();
         assert_eq!(found.username, "al=ice");
         assert_eq!(found.password.expose(), "p'w; x\tA//");
-        assert!(found.token);
+        assert!(found.is_delegation_token);
         for text in [
             "",
             "M required;",
@@ -288,8 +293,8 @@ mod tests {
                     KafkaClient { // the operator\n K required useKeyTab=true keyTab=\"${user.home}${/}k\";\n};";
         let mut modules = LoginModule::parse_file(text, &["KafkaClient"]).unwrap();
         assert_eq!(modules.len(), 1);
-        assert!(modules[0].expand(|_| None).is_err());
-        modules[0].expand(|_| Some("/root")).unwrap();
+        assert!(modules[0].expand_system_properties(|_| None).is_err());
+        modules[0].expand_system_properties(|_| Some("/root")).unwrap();
         assert_eq!(modules[0].class, "K");
         assert_eq!(modules[0].options.get("keyTab"), Some("/root/k"));
         let error = |text| LoginModule::parse_file(text, &["KafkaClient"]).err().unwrap();

@@ -1,5 +1,6 @@
-//! Typed access to client properties, and to the files that they name.
+//! Typed access to client properties, and to the files that they name. Secrets among them stay out of all output.
 
+use std::fmt;
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
@@ -7,16 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::error::ClientError;
-use super::secret::Secret;
 use crate::format::properties::Properties;
 
 /// The largest store, JAAS file or token file that is read, in bytes.
 const MAX_FILE_LEN: u64 = crate::terms::limits::KEY_FILE.bytes();
-/// The most characters of a value that a message shows.
-const MAX_SHOWN: usize = 300;
+const MAX_CHARS_IN_MESSAGE: usize = 300;
 
 /// Opens a regular file by the path that a broker's configuration has for it.
-pub(crate) type OpenFile = Arc<dyn Fn(&Path) -> io::Result<File> + Send + Sync>;
+pub(crate) type FileOpener = Arc<dyn Fn(&Path) -> io::Result<File> + Send + Sync>;
 
 /// Whose settings a client uses. That decides how their files are opened, and which section of a JAAS file applies.
 #[derive(Clone, Default)]
@@ -24,17 +23,20 @@ pub(crate) enum SettingsOwner {
     #[default]
     Operator,
     /// A broker, which connects to the `listener` of its peers.
-    Broker { listener: String, open: OpenFile },
+    Broker { listener: String, open: FileOpener },
 }
 
 /// Client properties. A JVM system property is among them as `-DNAME`, with line number 0.
 #[derive(Clone, Copy)]
-pub(super) struct Keys<'a>(pub(super) &'a Properties, pub(super) &'a SettingsOwner);
+pub(super) struct ClientSettings<'a> {
+    pub(super) properties: &'a Properties,
+    pub(super) owner: &'a SettingsOwner,
+}
 
-impl<'a> Keys<'a> {
+impl<'a> ClientSettings<'a> {
     /// Returns a trimmed value, or `None` if it is missing or empty.
     pub(super) fn text(self, key: &str) -> Option<&'a str> {
-        let value = self.0.get(key)?.trim();
+        let value = self.properties.get(key)?.trim();
         (!value.is_empty()).then_some(value)
     }
 
@@ -52,12 +54,13 @@ impl<'a> Keys<'a> {
         };
         match text.parse::<u32>() {
             Ok(ms) if ms > 0 => Ok(Some(Duration::from_millis(u64::from(ms)))),
-            _ => Err(self.unexpected(key, "a positive number of milliseconds")),
+            _ => Err(self.unexpected_value(key, "a positive number of milliseconds")),
         }
     }
 
-    pub(super) fn invalid(self, key: &str, cause: impl Into<String>) -> ClientError {
-        let line = self.0.property(key).map(|property| property.line);
+    /// Returns an error about the setting `key`, with its line number if it has one.
+    pub(super) fn config_error(self, key: &str, cause: impl Into<String>) -> ClientError {
+        let line = self.properties.property(key).map(|property| property.line);
         let line = line.filter(|line| *line > 0);
         ClientError::Config {
             key: line.map_or_else(|| key.to_owned(), |line| format!("{key} in line {line}")),
@@ -65,22 +68,43 @@ impl<'a> Keys<'a> {
         }
     }
 
-    /// Returns the error for a value that is not `expected`.
-    pub(super) fn unexpected(self, key: &str, expected: &str) -> ClientError {
-        let value = shown(self.text(key).unwrap_or_default());
-        self.invalid(key, format!("\"{value}\" is invalid: expected {expected}"))
+    pub(super) fn unexpected_value(self, key: &str, expected: &str) -> ClientError {
+        let value = safe_excerpt(self.text(key).unwrap_or_default());
+        self.config_error(key, format!("\"{value}\" is invalid: expected {expected}"))
+    }
+}
+
+/// A password or a key. It has no `Display`, and `Debug` hides it, so it cannot reach a screen, log, panic or audit
+/// entry.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub(crate) struct Secret(String);
+
+impl Secret {
+    pub(crate) fn new(text: impl Into<String>) -> Self {
+        Self(text.into())
+    }
+
+    /// Returns the text. Use it only to authenticate.
+    pub(super) fn expose(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("(hidden)")
     }
 }
 
 /// Returns the part of a value that a message may show.
 ///
 /// A stray backslash joins the next line of a properties file to a value, and that line may set a password.
-pub(super) fn shown(value: &str) -> String {
+pub(super) fn safe_excerpt(value: &str) -> String {
     let lower = value.to_ascii_lowercase();
-    let signs = ["=", "ssl.key.", "store.password", "sasl.jaas", "-----"];
-    let end = signs.iter().filter_map(|sign| lower.find(sign)).min();
-    let start = end.and_then(|end| value.get(..end)).unwrap_or(value);
-    let mut text: String = start.chars().take(MAX_SHOWN).collect();
+    let secret_markers = ["=", "ssl.key.", "store.password", "sasl.jaas", "-----"];
+    let end = secret_markers.iter().filter_map(|marker| lower.find(marker)).min();
+    let safe_part = end.and_then(|end| value.get(..end)).unwrap_or(value);
+    let mut text: String = safe_part.chars().take(MAX_CHARS_IN_MESSAGE).collect();
     if text.len() < value.len() {
         text.push_str("...");
     }
@@ -101,8 +125,7 @@ impl SettingsOwner {
         }
     }
 
-    /// Reads a small regular file.
-    pub(super) fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+    pub(super) fn read_bytes(&self, path: &Path) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         self.open(path)?.take(MAX_FILE_LEN + 1).read_to_end(&mut bytes)?;
         if bytes.len() as u64 > MAX_FILE_LEN {
@@ -116,12 +139,23 @@ impl SettingsOwner {
         self.open(path).map_err(|error| unreadable(path, &error))
     }
 
-    /// Works like [`Self::read`], with an error that names the file.
+    /// Works like [`Self::read_bytes`], with an error that names the file.
     pub(super) fn read_file(&self, path: &Path) -> Result<Vec<u8>, String> {
-        self.read(path).map_err(|error| unreadable(path, &error))
+        self.read_bytes(path).map_err(|error| unreadable(path, &error))
     }
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> String {
-    format!("cannot read {}: {error}", shown(&path.to_string_lossy()))
+    format!("cannot read {}: {error}", safe_excerpt(&path.to_string_lossy()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_not_shown() {
+        let output = format!("{:?} {:#?}", Secret::new("hunter2"), Some(Secret::new("hunter2")));
+        assert!(!output.contains("hunter2"), "{output}");
+    }
 }

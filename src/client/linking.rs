@@ -3,7 +3,8 @@
 
 use nix::libc;
 
-/// Checks whether this is the static binary. Only its last build step differs, so the library cannot know at compile time.
+/// Checks whether this is the static binary. Only its last build step differs, so the library cannot know at compile
+/// time.
 pub(crate) fn is_static() -> bool {
     // SAFETY: the function has no preconditions. The value is the address of the dynamic loader.
     unsafe { libc::getauxval(libc::AT_BASE) == 0 }

@@ -132,7 +132,7 @@ fn log_of_login(mechanism: &str, outcome: Outcome) -> (String, Vec<String>) {
              sasl.jaas.config=M required username=\"anna\" password=\"{PASSWORD}\";\n"
         );
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        let client = Client::of_properties(vec![address], &properties, std::time::Duration::from_mins(1)).unwrap();
+        let client = Client::from_properties(vec![address], &properties, std::time::Duration::from_mins(1)).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(client.ask(Recipient::Any, |_| ApiVersionsRequest::default()))
     });

@@ -11,10 +11,9 @@ mod address;
 pub(crate) mod admin;
 pub(crate) mod api;
 pub(crate) mod cluster;
-pub(crate) mod config;
+mod config;
 mod connection;
 mod error;
-mod factory;
 pub(crate) mod frame;
 #[cfg(feature = "testing")]
 pub(crate) mod fuzzing;
@@ -29,18 +28,17 @@ mod log_tests;
 pub(crate) mod network;
 pub(crate) mod recorded;
 mod sasl;
-mod secret;
 mod shape;
 mod tls;
 mod transport;
 pub(crate) mod zookeeper;
 
 pub(crate) use admin::*;
-pub(crate) use cluster::FindBrokers;
+pub(crate) use cluster::BrokerFinder;
+pub(crate) use config::ClientFactory;
 pub(crate) use error::KafkaError;
-pub(crate) use factory::ClientFactory;
-pub(crate) use keys::{OpenFile, SettingsOwner};
-pub(crate) use listener::{Listener, ListenerEffect, ListenerFault, TlsUse};
+pub(crate) use keys::{FileOpener, SettingsOwner};
+pub(crate) use listener::{ListenerCheck, ListenerEffect, ListenerFault, TlsUse};
 pub(crate) use sasl::use_kerberos_config;
 
 pub use address::Address;

@@ -1,4 +1,7 @@
 //! The only place that resolves host names and opens sockets, so that one switch keeps a process off the network.
+//!
+//! A broker in a container may use names and addresses that are valid only there. A [`ContainerRouter`] makes
+//! connections start in that container's network namespace.
 
 use std::fs::File;
 use std::io;
@@ -13,28 +16,28 @@ use tokio::net::TcpSocket;
 
 use super::{Address, recorded};
 
-static DISABLED: OnceLock<String> = OnceLock::new();
+static DISABLED_REASON: OnceLock<String> = OnceLock::new();
 
-static ROUTER: RwLock<Option<Router>> = RwLock::new(None);
+static ROUTER: RwLock<Option<ContainerRouter>> = RwLock::new(None);
 
 /// How long a name server on this host may take to answer.
 const DNS_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Returns the way to a host and a port for a broker in a container. `None` stands for the way of this host.
-pub(crate) type Router = Arc<dyn Fn(&str, u16) -> Option<io::Result<NetworkPath>> + Send + Sync>;
+/// Resolves a host and a port as the broker's container does. `None` leaves them to this host's resolver and network.
+pub(crate) type ContainerRouter = Arc<dyn Fn(&str, u16) -> Option<io::Result<NetworkPath>> + Send + Sync>;
 
 /// The addresses of a server, and the network in which they are valid.
 #[derive(Debug)]
 pub(crate) struct NetworkPath {
     pub(crate) addresses: Vec<SocketAddr>,
-    pub(crate) namespace: Namespace,
+    pub(crate) namespace: NetworkNamespace,
 }
 
 /// An open network namespace. `None` is that of this process.
 #[derive(Debug, Default)]
-pub(crate) struct Namespace(pub(crate) Option<File>);
+pub(crate) struct NetworkNamespace(pub(crate) Option<File>);
 
-impl Namespace {
+impl NetworkNamespace {
     /// Runs `call` on a thread in this namespace. A socket stays in the namespace in which it was created.
     pub(super) fn run<T: Send>(&self, call: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
         let Some(namespace) = &self.0 else {
@@ -69,45 +72,45 @@ impl Namespace {
     }
 }
 
-/// Makes every later connection of this process take the way that `router` gives.
-pub(crate) fn set_router(router: Option<Router>) {
+pub(crate) fn set_router(router: Option<ContainerRouter>) {
     *ROUTER.write().unwrap_or_else(PoisonError::into_inner) = router;
 }
 
-fn router() -> Option<Router> {
+fn router() -> Option<ContainerRouter> {
     ROUTER.read().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
-/// Checks whether the way to `address` is known to be that of the broker's container.
-pub(crate) fn is_routed(address: &Address) -> bool {
+/// Checks whether the router handles `address`, so that it is reached as from the broker's container.
+pub(crate) fn is_routed_to_container(address: &Address) -> bool {
     router().is_some_and(|route| route(&address.host, address.port).is_some())
 }
 
-pub(super) fn path_to(host: &str, port: u16) -> io::Result<NetworkPath> {
+/// Resolves `host` through the router, or else through this host. It may wait for DNS.
+pub(super) fn resolve_path(host: &str, port: u16) -> io::Result<NetworkPath> {
     check_enabled()?;
     router().and_then(|route| route(host, port)).unwrap_or_else(|| {
-        Ok(NetworkPath { addresses: (host, port).to_socket_addrs()?.collect(), namespace: Namespace::default() })
+        Ok(NetworkPath { addresses: (host, port).to_socket_addrs()?.collect(), namespace: NetworkNamespace::default() })
     })
 }
 
 /// Disables the network for the rest of this process. Every later attempt fails with `reason`.
 pub(crate) fn disable(reason: &str) {
-    DISABLED.get_or_init(|| reason.to_owned());
+    DISABLED_REASON.get_or_init(|| reason.to_owned());
 }
 
-/// Returns the reason why the network is disabled, or `None` if it can be used.
-pub(crate) fn disabled() -> Option<&'static str> {
-    DISABLED.get().map(String::as_str)
+pub(crate) fn why_disabled() -> Option<&'static str> {
+    DISABLED_REASON.get().map(String::as_str)
 }
 
 /// Returns why the brokers at `addresses` cannot be asked, or `None` if the network or a recorded cluster reaches them.
-pub(crate) fn refusal(addresses: &[Address]) -> Option<&'static str> {
-    let is_recorded = recorded::has_cluster() && addresses.iter().all(|address| recorded::broker_at(address).is_some());
-    if is_recorded { None } else { disabled() }
+pub(crate) fn why_unreachable(addresses: &[Address]) -> Option<&'static str> {
+    let is_recorded =
+        recorded::has_demo_cluster() && addresses.iter().all(|address| recorded::broker_at(address).is_some());
+    if is_recorded { None } else { why_disabled() }
 }
 
 fn check_enabled() -> io::Result<()> {
-    match disabled() {
+    match why_disabled() {
         Some(reason) => Err(io::Error::new(io::ErrorKind::PermissionDenied, reason)),
         None => Ok(()),
     }
@@ -115,7 +118,7 @@ fn check_enabled() -> io::Result<()> {
 
 /// Connects to the first address of `host` that accepts. `timeout` is the limit for each.
 pub(crate) fn connect_blocking(host: &str, port: u16, timeout: Duration) -> io::Result<TcpStream> {
-    let path = path_to(host, port)?;
+    let path = resolve_path(host, port)?;
     let mut result = no_address();
     for address in &path.addresses {
         result = result.or_else(|_| path.namespace.run(|| TcpStream::connect_timeout(address, timeout)));
@@ -125,16 +128,17 @@ pub(crate) fn connect_blocking(host: &str, port: u16, timeout: Duration) -> io::
 
 /// Returns the socket addresses of a host and a port, or none if the name cannot be resolved.
 pub(crate) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
-    path_to(host, port).map_or_default(|path| path.addresses)
+    resolve_path(host, port).map_or_default(|path| path.addresses)
 }
 
 /// Connects to `host` without blocking the thread.
 pub(super) async fn connect(host: &str, port: u16) -> io::Result<tokio::net::TcpStream> {
-    let path = if router().is_none() && host.parse::<IpAddr>().is_ok() {
-        path_to(host, port)?
+    let needs_no_lookup = router().is_none() && host.parse::<IpAddr>().is_ok();
+    let path = if needs_no_lookup {
+        resolve_path(host, port)?
     } else {
         let host = host.to_owned();
-        tokio::task::spawn_blocking(move || path_to(&host, port)).await??
+        tokio::task::spawn_blocking(move || resolve_path(&host, port)).await??
     };
     let mut result = no_address();
     for address in path.addresses {

@@ -37,11 +37,12 @@ use crate::terms::Timestamp;
 /// The correlation id of every recorded frame.
 const CORRELATION: i32 = 1;
 
-static INSTALLED: OnceLock<RecordedCluster> = OnceLock::new();
-static SIMULATED: OnceLock<(BTreeMap<String, i32>, Responder)> = OnceLock::new();
+static RECORDING: OnceLock<RecordedCluster> = OnceLock::new();
+static SIMULATION: OnceLock<SimulatedBrokers> = OnceLock::new();
 
-/// The APIs whose callers accept an answer about everything. The recorded cluster has no authorizer, so ACL filters do not matter.
-const UNFILTERED: [i16; 6] = [
+/// The APIs whose callers accept an answer about everything. The recorded cluster has no authorizer, so ACL filters do
+/// not matter.
+const UNFILTERED_APIS: [i16; 6] = [
     ApiVersionsRequest::KEY,
     DescribeAclsRequest::KEY,
     DescribeLogDirsRequest::KEY,
@@ -51,10 +52,15 @@ const UNFILTERED: [i16; 6] = [
 ];
 
 /// Takes a broker id and a request.
-type Responder = fn(i32, &dyn Any) -> Reply;
+type Responder = fn(i32, &dyn Any) -> DemoReply;
+
+struct SimulatedBrokers {
+    ids_by_address: BTreeMap<String, i32>,
+    responder: Responder,
+}
 
 /// How a broker of a demo reacts to a request.
-pub(crate) enum Reply {
+pub(crate) enum DemoReply {
     Down,
     /// The broker is running, and has this response or none.
     Up(Option<Box<dyn Any>>),
@@ -83,13 +89,13 @@ impl RecordedCluster {
         })
     }
 
-    fn changes(&self) -> usize {
+    fn applied_change_count(&self) -> usize {
         fs::read_to_string(&self.journal).map_or(0, |text| text.lines().count())
     }
 
     /// Makes this cluster answer all requests of this process to its addresses.
     pub(crate) fn install(self) {
-        INSTALLED.get_or_init(|| self);
+        RECORDING.get_or_init(|| self);
     }
 }
 
@@ -100,7 +106,9 @@ struct Header {
 
 #[derive(Debug, Deserialize)]
 struct Frame {
+    /// The time of the response, in epoch milliseconds.
     at: i64,
+    /// The number of changes that were made before it.
     #[serde(default)]
     changes: usize,
     broker: i32,
@@ -125,46 +133,51 @@ struct RecordedBroker<'a> {
 }
 
 /// Returns the cluster that answers all requests of this process, if there is one.
-pub(crate) fn installed() -> Option<&'static RecordedCluster> {
-    INSTALLED.get()
+pub(crate) fn installed_recording() -> Option<&'static RecordedCluster> {
+    RECORDING.get()
 }
 
 /// Makes `responder` answer all requests of this process to the addresses of `brokers`.
-pub(crate) fn simulate(brokers: BTreeMap<String, i32>, responder: Responder) {
-    SIMULATED.get_or_init(|| (brokers, responder));
+pub(crate) fn install_simulation(brokers: BTreeMap<String, i32>, responder: Responder) {
+    SIMULATION.get_or_init(|| SimulatedBrokers { ids_by_address: brokers, responder });
 }
 
-pub(super) fn has_cluster() -> bool {
-    SIMULATED.get().is_some() || installed().is_some()
+pub(super) fn has_demo_cluster() -> bool {
+    SIMULATION.get().is_some() || installed_recording().is_some()
 }
 
 /// Returns the id of the demo's broker at `address`, running or not.
 pub(super) fn broker_at(address: &Address) -> Option<i32> {
-    let brokers = SIMULATED.get().map(|simulated| &simulated.0).or_else(|| Some(&installed()?.brokers))?;
-    brokers.get(&address.to_string()).copied()
+    let ids_by_address = match SIMULATION.get() {
+        Some(simulation) => &simulation.ids_by_address,
+        None => &installed_recording()?.brokers,
+    };
+    ids_by_address.get(&address.to_string()).copied()
 }
 
 /// Returns the response of the demo's broker `id` at `address`.
 pub(super) fn answer<A: Api>(id: i32, address: &Address, request: &A) -> Result<A::Response, ClientError> {
-    match (SIMULATED.get().map(|(_, responder)| responder(id, request)), installed()) {
-        (Some(Reply::Up(response)), _) => {
-            let response = response.and_then(|response| response.downcast().ok());
-            response.map(|boxed| *boxed).ok_or(ClientError::NotRecorded { what: A::NAME })
-        }
-        (None, Some(cluster)) if cluster.frames.iter().any(|frame| frame.broker == id) => {
+    let down =
+        || ClientError::Connect { address: address.to_string(), source: io::ErrorKind::ConnectionRefused.into() };
+    if let Some(simulation) = SIMULATION.get() {
+        let DemoReply::Up(response) = (simulation.responder)(id, request) else { return Err(down()) };
+        let response = response.and_then(|response| response.downcast::<A::Response>().ok());
+        return response.map(|boxed| *boxed).ok_or(ClientError::NotRecorded { what: A::NAME });
+    }
+    match installed_recording() {
+        Some(cluster) if cluster.frames.iter().any(|frame| frame.broker == id) => {
             RecordedBroker { cluster, id }.answer(request)
         }
-        _ => {
-            Err(ClientError::Connect { address: address.to_string(), source: io::ErrorKind::ConnectionRefused.into() })
-        }
+        _ => Err(down()),
     }
 }
 
 impl RecordedBroker<'_> {
-    /// Returns the full response that is current at the cluster's clock. Before the first sample, that is the first one.
-    fn response<A: Api>(self, query: &str) -> Option<A::Response> {
+    /// Returns the full response that is current at the cluster's clock. Before the first sample, that is the first
+    /// one.
+    fn recorded_response<A: Api>(self, query: &str) -> Option<A::Response> {
         let now = (self.cluster.clock)().0;
-        let changes = self.cluster.changes();
+        let changes = self.cluster.applied_change_count();
         let mut frames = self.cluster.frames.iter().filter(|frame| {
             frame.broker == self.id && frame.api == A::NAME && frame.query == query && frame.changes <= changes
         });
@@ -175,8 +188,8 @@ impl RecordedBroker<'_> {
     }
 
     /// Moves on to the state after `request`, if that is the next change of the recording.
-    fn change<A: Api>(self, request: &A) -> Option<A::Response> {
-        let changes = self.cluster.changes();
+    fn apply_change<A: Api>(self, request: &A) -> Option<A::Response> {
+        let changes = self.cluster.applied_change_count();
         let is_request = |frame: &Frame| {
             let mut body = Vec::new();
             request.encode(&mut body, frame.version).is_ok() && from_hex(&frame.query) == Some(body)
@@ -190,22 +203,22 @@ impl RecordedBroker<'_> {
 
     /// Returns what the real broker answered to `request`.
     fn answer<A: Api>(self, request: &A) -> Result<A::Response, ClientError> {
-        let response = if UNFILTERED.contains(&A::KEY) {
-            self.response::<A>("")
+        let response = if UNFILTERED_APIS.contains(&A::KEY) {
+            self.recorded_response::<A>("")
         } else {
-            (self.dispatch(request, Self::metadata))
-                .or_else(|| self.dispatch(request, Self::partitions))
-                .or_else(|| self.dispatch(request, Self::offsets))
-                .or_else(|| self.dispatch(request, Self::epoch_ends))
-                .or_else(|| self.dispatch(request, Self::divergence))
-                .or_else(|| self.dispatch(request, Self::configs))
-                .or_else(|| self.change(request))
+            (self.try_handler(request, Self::select_metadata))
+                .or_else(|| self.try_handler(request, Self::select_partitions))
+                .or_else(|| self.try_handler(request, Self::select_offsets))
+                .or_else(|| self.try_handler(request, Self::select_epoch_ends))
+                .or_else(|| self.try_handler(request, Self::select_diverging_epochs))
+                .or_else(|| self.try_handler(request, Self::select_configs))
+                .or_else(|| self.apply_change(request))
         };
         response.ok_or(ClientError::NotRecorded { what: A::NAME })
     }
 
     /// Calls `handler` if `request` is of the type that it takes.
-    fn dispatch<A: Api, H: Api>(
+    fn try_handler<A: Api, H: Api>(
         self,
         request: &A,
         handler: fn(Self, &H) -> Option<H::Response>,
@@ -215,59 +228,59 @@ impl RecordedBroker<'_> {
         response.downcast().ok().map(|response| *response)
     }
 
-    fn metadata(self, request: &MetadataRequest) -> Option<MetadataResponse> {
-        let all = self.response::<MetadataRequest>("")?;
-        let Some(wanted) = &request.topics else {
-            return Some(all);
+    fn select_metadata(self, request: &MetadataRequest) -> Option<MetadataResponse> {
+        let full = self.recorded_response::<MetadataRequest>("")?;
+        let Some(requested) = &request.topics else {
+            return Some(full);
         };
-        let topics = wanted.iter().map(|wanted| {
-            let known = all.topics.iter().find(|topic| topic.name == wanted.name);
-            known.cloned().or_else(|| {
-                let mut unknown = self.response::<MetadataRequest>("unknown topic")?;
-                Some(unknown.topics.pop()?.with_name(wanted.name.clone()))
+        let topics = requested.iter().map(|requested| {
+            let recorded = full.topics.iter().find(|topic| topic.name == requested.name);
+            recorded.cloned().or_else(|| {
+                let mut unknown = self.recorded_response::<MetadataRequest>("unknown topic")?;
+                Some(unknown.topics.pop()?.with_name(requested.name.clone()))
             })
         });
         let topics = topics.collect::<Option<_>>()?;
-        Some(all.with_topics(topics))
+        Some(full.with_topics(topics))
     }
 
-    fn partitions(self, request: &DescribeTopicPartitionsRequest) -> Option<DescribeTopicPartitionsResponse> {
-        let mut all = self.response::<DescribeTopicPartitionsRequest>("")?;
+    fn select_partitions(self, request: &DescribeTopicPartitionsRequest) -> Option<DescribeTopicPartitionsResponse> {
+        let mut full = self.recorded_response::<DescribeTopicPartitionsRequest>("")?;
         if !request.topics.is_empty() {
-            let is_wanted = |name| request.topics.iter().any(|topic| topic.name == name);
-            (all.topics).retain(|topic| topic.name.clone().is_some_and(is_wanted));
+            let is_requested = |name| request.topics.iter().any(|topic| topic.name == name);
+            full.topics.retain(|topic| topic.name.clone().is_some_and(is_requested));
         }
-        Some(all)
+        Some(full)
     }
 
-    fn offsets(self, request: &ListOffsetsRequest) -> Option<ListOffsetsResponse> {
+    fn select_offsets(self, request: &ListOffsetsRequest) -> Option<ListOffsetsResponse> {
         let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
         let timestamp = partitions.next()?.timestamp;
         if partitions.any(|partition| partition.timestamp != timestamp) {
             return None;
         }
         let query = format!("replica {} timestamp {timestamp}", request.replica_id.0);
-        let all = self.response::<ListOffsetsRequest>(&query)?;
-        let topics = request.topics.iter().map(|wanted| {
-            let topic = all.topics.iter().find(|topic| topic.name == wanted.name)?;
-            let partitions = wanted.partitions.iter().map(|wanted| {
-                topic.partitions.iter().find(|partition| partition.partition_index == wanted.partition_index).cloned()
+        let full = self.recorded_response::<ListOffsetsRequest>(&query)?;
+        let topics = request.topics.iter().map(|requested| {
+            let topic = full.topics.iter().find(|topic| topic.name == requested.name)?;
+            let partitions = requested.partitions.iter().map(|requested| {
+                topic.partitions.iter().find(|answer| answer.partition_index == requested.partition_index).cloned()
             });
             let partitions = partitions.collect::<Option<_>>()?;
             Some(topic.clone().with_partitions(partitions))
         });
         let topics = topics.collect::<Option<_>>()?;
-        Some(all.with_topics(topics))
+        Some(full.with_topics(topics))
     }
 
-    fn epoch_ends(self, request: &OffsetForLeaderEpochRequest) -> Option<OffsetForLeaderEpochResponse> {
+    fn select_epoch_ends(self, request: &OffsetForLeaderEpochRequest) -> Option<OffsetForLeaderEpochResponse> {
         let mut response = OffsetForLeaderEpochResponse::default();
-        for wanted in &request.topics {
-            for partition in &wanted.partitions {
+        for requested in &request.topics {
+            for partition in &requested.partitions {
                 let query = format!("epoch {}", partition.leader_epoch);
-                let all = self.response::<OffsetForLeaderEpochRequest>(&query)?;
-                let mut topic = all.topics.into_iter().find(|topic| topic.topic == wanted.topic)?;
-                (topic.partitions).retain(|answer| answer.partition == partition.partition);
+                let full = self.recorded_response::<OffsetForLeaderEpochRequest>(&query)?;
+                let mut topic = full.topics.into_iter().find(|topic| topic.topic == requested.topic)?;
+                topic.partitions.retain(|answer| answer.partition == partition.partition);
                 topic.partitions.first()?;
                 response.topics.push(topic);
             }
@@ -276,14 +289,14 @@ impl RecordedBroker<'_> {
     }
 
     /// Only a fetch that asks for the end of an epoch is recorded. A fetch of records names no epoch.
-    fn divergence(self, request: &FetchRequest) -> Option<FetchResponse> {
+    fn select_diverging_epochs(self, request: &FetchRequest) -> Option<FetchResponse> {
         let mut response = FetchResponse::default();
-        for wanted in &request.topics {
-            for partition in &wanted.partitions {
+        for requested in &request.topics {
+            for partition in &requested.partitions {
                 let query = format!("epoch {}", partition.last_fetched_epoch);
-                let all = self.response::<FetchRequest>(&query)?;
-                let mut topic = all.responses.into_iter().find(|topic| topic.topic == wanted.topic)?;
-                (topic.partitions).retain(|answer| answer.partition_index == partition.partition);
+                let full = self.recorded_response::<FetchRequest>(&query)?;
+                let mut topic = full.responses.into_iter().find(|topic| topic.topic == requested.topic)?;
+                topic.partitions.retain(|answer| answer.partition_index == partition.partition);
                 topic.partitions.first()?;
                 response.responses.push(topic);
             }
@@ -292,14 +305,14 @@ impl RecordedBroker<'_> {
         Some(response)
     }
 
-    fn configs(self, request: &DescribeConfigsRequest) -> Option<DescribeConfigsResponse> {
-        let all = self.response::<DescribeConfigsRequest>("")?;
-        let results = request.resources.iter().map(|wanted| {
-            let found = all.results.iter().find(|result| {
-                result.resource_type == wanted.resource_type && result.resource_name == wanted.resource_name
+    fn select_configs(self, request: &DescribeConfigsRequest) -> Option<DescribeConfigsResponse> {
+        let full = self.recorded_response::<DescribeConfigsRequest>("")?;
+        let results = request.resources.iter().map(|requested| {
+            let found = full.results.iter().find(|result| {
+                result.resource_type == requested.resource_type && result.resource_name == requested.resource_name
             });
             let mut result = found?.clone();
-            if let Some(keys) = &wanted.configuration_keys {
+            if let Some(keys) = &requested.configuration_keys {
                 result.configs.retain(|config| keys.contains(&config.name));
             }
             if !request.include_synonyms {
@@ -310,7 +323,7 @@ impl RecordedBroker<'_> {
             Some(result)
         });
         let results = results.collect::<Option<_>>()?;
-        Some(all.with_results(results))
+        Some(full.with_results(results))
     }
 }
 

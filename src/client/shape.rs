@@ -8,24 +8,25 @@ use crate::format::{Cursor, FormatError};
 /// The wire layout of an API's response, for all versions.
 #[derive(Debug, Clone, Copy)]
 pub struct Shape {
-    /// The first version with compact lengths and tagged fields.
-    pub(super) flexible: i16,
+    /// From this version on, lengths are compact and structs have tagged fields.
+    pub(super) first_flexible_version: i16,
     pub(super) fields: &'static [ShapeField],
-    /// The tagged fields that the message's decoder knows; others are skipped by their size.
-    pub(super) tagged: &'static [(u32, Kind)],
+    pub(super) tagged: TaggedFields,
 }
+
+/// The tagged fields that the decoder knows, by tag. Others are skipped by their size.
+type TaggedFields = &'static [(u32, WireType)];
 
 /// A field and the inclusive range of versions that have it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ShapeField {
     since: i16,
     until: i16,
-    kind: Kind,
+    kind: WireType,
 }
 
-/// The wire type of a field.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Kind {
+pub(super) enum WireType {
     /// A value of this many bytes.
     Fixed(usize),
     /// A nullable string.
@@ -39,84 +40,79 @@ pub(super) enum Kind {
     /// A nullable array of structs with these fields.
     Array(&'static [ShapeField]),
     /// Like `Array`, for structs with tagged fields that the decoder knows.
-    TaggedArray(&'static [ShapeField], &'static [(u32, Kind)]),
+    TaggedArray(&'static [ShapeField], TaggedFields),
     Struct(&'static [ShapeField]),
     /// A nullable array of values of this many bytes each.
     Numbers(usize),
 }
 
-/// Returns a field of all versions.
-pub(super) const fn all(kind: Kind) -> ShapeField {
+pub(super) const fn all(kind: WireType) -> ShapeField {
     since(0, kind)
 }
 
-/// Returns a field that exists from version `since`.
-pub(super) const fn since(since: i16, kind: Kind) -> ShapeField {
+pub(super) const fn since(since: i16, kind: WireType) -> ShapeField {
     between(since, i16::MAX, kind)
 }
 
-/// Returns a field of the versions `since` to `until`.
-pub(super) const fn between(since: i16, until: i16, kind: Kind) -> ShapeField {
+pub(super) const fn between(since: i16, until: i16, kind: WireType) -> ShapeField {
     ShapeField { since, until, kind }
 }
 
 impl Shape {
     /// Checks that `message` has exactly the layout of `version`, with no trailing bytes.
     pub fn check(&self, message: &[u8], version: i16) -> Result<(), FormatError> {
-        let mut walk = Walk { cursor: Cursor::new(message), version, compact: version >= self.flexible };
-        walk.structure(self.fields, self.tagged)?;
-        walk.cursor.expect_end()
+        let mut check =
+            ShapeCheck { cursor: Cursor::new(message), version, is_flexible: version >= self.first_flexible_version };
+        check.skip_struct(self.fields, self.tagged)?;
+        check.cursor.expect_end()
     }
 }
 
 /// The size of a length prefix in versions that are not flexible.
 #[derive(Debug, Clone, Copy)]
-enum Width {
-    Two,
-    Four,
+enum LengthPrefix {
+    I16,
+    I32,
 }
 
-struct Walk<'a> {
+/// Skips over a message field by field, and fails where the bytes do not fit the layout.
+struct ShapeCheck<'a> {
     cursor: Cursor<'a>,
     version: i16,
-    compact: bool,
+    is_flexible: bool,
 }
 
-impl Walk<'_> {
-    fn structure(&mut self, fields: &'static [ShapeField], tagged: &'static [(u32, Kind)]) -> Result<(), FormatError> {
+impl ShapeCheck<'_> {
+    fn skip_struct(&mut self, fields: &'static [ShapeField], tagged: TaggedFields) -> Result<(), FormatError> {
         for field in fields {
             if (field.since..=field.until).contains(&self.version) {
-                self.kind(field.kind)?;
+                self.skip_value(field.kind)?;
             }
         }
-        if self.compact { self.tags(tagged) } else { Ok(()) }
+        if self.is_flexible { self.skip_tagged_fields(tagged) } else { Ok(()) }
     }
 
-    fn kind(&mut self, kind: Kind) -> Result<(), FormatError> {
+    fn skip_value(&mut self, kind: WireType) -> Result<(), FormatError> {
         match kind {
-            Kind::Fixed(len) => self.cursor.bytes(len).map(|_| ()),
-            Kind::Text => {
-                let len = self.length(Width::Two)?;
-                self.cursor.bytes(len).map(|_| ())
+            WireType::Fixed(len) => self.cursor.bytes(len).map(drop),
+            WireType::Text => self.skip_sized(LengthPrefix::I16),
+            WireType::Texts => {
+                (0..self.read_length(LengthPrefix::I32)?).try_for_each(|_| self.skip_value(WireType::Text))
             }
-            Kind::Texts => (0..self.length(Width::Four)?).try_for_each(|_| self.kind(Kind::Text)),
-            Kind::Bytes => {
-                let len = self.length(Width::Four)?;
-                self.cursor.bytes(len).map(|_| ())
-            }
+            WireType::Bytes => self.skip_sized(LengthPrefix::I32),
             // The decoder treats any value other than 1 as absent.
-            Kind::Optional(fields) => match self.cursor.i8()? {
-                1 => self.structure(fields, &[]),
+            WireType::Optional(fields) => match self.cursor.i8()? {
+                1 => self.skip_struct(fields, &[]),
                 _ => Ok(()),
             },
-            Kind::Array(fields) => self.kind(Kind::TaggedArray(fields, &[])),
-            Kind::TaggedArray(fields, tagged) => {
-                (0..self.length(Width::Four)?).try_for_each(|_| self.structure(fields, tagged))
+            WireType::Array(fields) => self.skip_value(WireType::TaggedArray(fields, &[])),
+            WireType::TaggedArray(fields, tagged) => {
+                (0..self.read_length(LengthPrefix::I32)?).try_for_each(|_| self.skip_struct(fields, tagged))
             }
-            Kind::Struct(fields) => self.structure(fields, &[]),
-            Kind::Numbers(len) => {
+            WireType::Struct(fields) => self.skip_struct(fields, &[]),
+            WireType::Numbers(len) => {
                 let position = self.cursor.position();
-                let count = self.length(Width::Four)?;
+                let count = self.read_length(LengthPrefix::I32)?;
                 let bytes = count
                     .checked_mul(len)
                     .ok_or(FormatError::InvalidLength { length: i64::try_from(count).unwrap_or(i64::MAX), position })?;
@@ -125,13 +121,18 @@ impl Walk<'_> {
         }
     }
 
-    /// Reads a count or length, with null as 0. `old` is its size in versions that are not flexible.
-    fn length(&mut self, old: Width) -> Result<usize, FormatError> {
+    fn skip_sized(&mut self, prefix: LengthPrefix) -> Result<(), FormatError> {
+        let len = self.read_length(prefix)?;
+        self.cursor.bytes(len).map(drop)
+    }
+
+    /// Reads a count or length, with null as 0. `prefix` is its size in versions that are not flexible.
+    fn read_length(&mut self, prefix: LengthPrefix) -> Result<usize, FormatError> {
         let position = self.cursor.position();
-        let length = match old {
-            _ if self.compact => i64::from(self.cursor.unsigned_varint()?) - 1,
-            Width::Two => i64::from(self.cursor.i16()?),
-            Width::Four => i64::from(self.cursor.i32()?),
+        let length = match prefix {
+            _ if self.is_flexible => i64::from(self.cursor.unsigned_varint()?) - 1,
+            LengthPrefix::I16 => i64::from(self.cursor.i16()?),
+            LengthPrefix::I32 => i64::from(self.cursor.i32()?),
         };
         match length {
             -1 => Ok(0),
@@ -139,19 +140,19 @@ impl Walk<'_> {
         }
     }
 
-    fn tags(&mut self, known: &'static [(u32, Kind)]) -> Result<(), FormatError> {
+    fn skip_tagged_fields(&mut self, known_tags: TaggedFields) -> Result<(), FormatError> {
         for _ in 0..self.cursor.unsigned_varint()? {
             let tag = self.cursor.unsigned_varint()?;
             let position = self.cursor.position();
             let size = self.cursor.unsigned_varint()?;
-            let Some((_, kind)) = known.iter().find(|(known, _)| *known == tag) else {
+            let Some((_, kind)) = known_tags.iter().find(|(known_tag, _)| *known_tag == tag) else {
                 let size = usize::try_from(size).unwrap_or(usize::MAX);
                 self.cursor.bytes(size)?;
                 continue;
             };
             // The decoder reads a known tag by its fields and ignores the declared size, so the two must agree.
             let begin = self.cursor.position();
-            self.kind(*kind)?;
+            self.skip_value(*kind)?;
             if self.cursor.position() - begin != usize::try_from(size).unwrap_or(usize::MAX) {
                 return Err(FormatError::InvalidLength { length: i64::from(size), position });
             }
@@ -165,9 +166,12 @@ mod tests {
     use super::*;
 
     const OLD: Shape = Shape {
-        flexible: 2,
-        fields: &[all(Kind::Array(&[all(Kind::Text), all(Kind::Numbers(4))])), since(1, Kind::Fixed(1))],
-        tagged: &[(0, Kind::Numbers(2))],
+        first_flexible_version: 2,
+        fields: &[
+            all(WireType::Array(&[all(WireType::Text), all(WireType::Numbers(4))])),
+            since(1, WireType::Fixed(1)),
+        ],
+        tagged: &[(0, WireType::Numbers(2))],
     };
 
     #[test]

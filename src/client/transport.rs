@@ -14,7 +14,7 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use super::address::Address;
 use super::error::ClientError;
 use super::network;
-use super::tls::explain;
+use super::tls::explain_tls_error;
 
 /// A byte stream to a broker.
 pub(super) enum Stream {
@@ -32,7 +32,7 @@ impl Stream {
         let Some(tls) = tls else {
             return Ok(Self::Plain(stream));
         };
-        let failed = |source| ClientError::Tls { address: address.to_string(), source: explain(source) };
+        let failed = |source| ClientError::Tls { address: address.to_string(), source: explain_tls_error(source) };
         let name = ServerName::try_from(address.host.clone()).map_err(|error| failed(io::Error::other(error)))?;
         let connector = TlsConnector::from(Arc::clone(tls));
         let stream = connector.connect(name, stream).await.map_err(failed)?;
@@ -66,7 +66,7 @@ impl Stream {
     /// Returns whether the peer has closed the connection or sent something unasked.
     ///
     /// The kernel is asked directly, because the runtime does not poll sockets between requests.
-    pub(super) fn has_input(&self) -> bool {
+    pub(super) fn has_unexpected_input(&self) -> bool {
         let socket = match self {
             Self::Plain(socket) => socket,
             Self::Tls(stream) => stream.get_ref().0,

@@ -68,7 +68,6 @@ impl OpError {
         Self { exit, code: ErrorCode::general(exit), message: message.into(), causes: Vec::new(), hints: Vec::new() }
     }
 
-    /// Returns an error with the message and the causes of `error`.
     pub(crate) fn of_error(exit: Exit, error: &dyn Error) -> Self {
         error.source().into_iter().fold(Self::new(exit, error.to_string()), Self::because)
     }
@@ -83,7 +82,6 @@ impl OpError {
         Self::new(Exit::Refused, message)
     }
 
-    /// Returns an error that ends with [`Exit::Failed`].
     pub(crate) fn failed(message: impl Into<String>) -> Self {
         Self::new(Exit::Failed, message)
     }

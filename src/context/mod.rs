@@ -13,18 +13,18 @@ pub(crate) use self::error::OpError;
 
 pub use self::error::{ErrorCode, Exit};
 
+/// What every command knows before it reads a log dir: its settings, its time and its global options.
 #[derive(Debug, Clone)]
 pub(crate) struct Context {
     pub settings: Settings,
     /// The clock for verdicts and producer expiry.
     pub now: Timestamp,
     /// Whether `now` comes from `--now`. Otherwise it is the time at which the process started.
-    pub now_given: bool,
+    pub is_now_given: bool,
     /// Whether the log dirs belong to a real broker or to a demo.
-    pub whose: DataOrigin,
+    pub data_origin: DataOrigin,
     /// The host name, or `?` if it cannot be read.
-    pub host: String,
-    /// The sources of the MirrorMaker 2 pane. If none is given, the pane reads this broker's log dirs.
+    pub host_name: String,
     pub mirror: MirrorSources,
     /// The bootstrap servers of the running cluster, as given with `--bootstrap`.
     pub bootstrap: Option<String>,
@@ -33,12 +33,12 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// Fails if no state dir is configured, and no default location is available.
+    /// Returns the directory of krescue's own files. Fails if none is configured and no default is available.
     pub(crate) fn state_dir(&self) -> Result<&Sourced<PathBuf>, OpError> {
-        let dir = self.settings.state_dir.as_ref();
-        Ok(dir.ok_or(SettingsError::NoStateDir)?)
+        Ok(self.settings.state_dir.as_ref().ok_or(SettingsError::NoStateDir)?)
     }
 
+    /// Works like [`Self::state_dir`], for a caller that can do without one.
     pub(crate) fn state_path(&self) -> Option<&Path> {
         Some(&self.settings.state_dir.as_ref()?.value)
     }
@@ -50,11 +50,11 @@ impl Context {
 
     /// Returns `--now` if it was given, and else the time of this call.
     pub(crate) fn current_time(&self) -> Timestamp {
-        if self.now_given { self.now } else { clock::now() }
+        if self.is_now_given { self.now } else { clock::now() }
     }
 
     /// Returns the user and the session that run this process, for the audit log.
-    pub(crate) fn who(&self) -> Who {
+    pub(crate) fn audit_identity(&self) -> Who {
         let uid = nix::unistd::getuid();
         let user = nix::unistd::User::from_uid(uid).ok().flatten();
         let terminal = std::fs::read_link("/proc/self/fd/0")
@@ -65,19 +65,18 @@ impl Context {
             terminal: terminal.map(|path| path.display().to_string()),
             sudo_user: self.settings.sudo_user.clone(),
             ssh_connection: self.settings.ssh_connection.clone(),
-            host: self.host.clone(),
+            host: self.host_name.clone(),
         }
     }
 
-    /// Returns the reason why this session is read-only, if it is.
-    pub(crate) fn forbidden(&self) -> Option<String> {
+    pub(crate) fn read_only_reason(&self) -> Option<String> {
         self.settings.policy.forbids_changes()
     }
 
     /// Returns the absolute path of the quarantine, in which plans back up what they remove: the configured one, or
     /// else `quarantine` in the state dir. Returns `None` if no backup is kept. It must not be inside one of
     /// `log_dirs`, where it would keep Kafka from starting.
-    pub(crate) fn quarantine(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
+    pub(crate) fn quarantine_dir(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
         let in_state_dir = || {
             let state_dir = self.settings.state_dir.clone()?;
             Some(state_dir.map(|dir| QuarantineSetting::Dir(dir.join("quarantine"))))
@@ -102,7 +101,6 @@ pub(crate) enum DataOrigin {
     Demo,
 }
 
-/// Returns the host name, or `?` if it cannot be read.
 pub(crate) fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname")
         .map(|name| name.trim().to_owned())
@@ -117,35 +115,34 @@ pub(crate) fn dir_list(dirs: &[PathBuf]) -> String {
     names.join(",")
 }
 
-/// The files, log dirs and clusters to read. If none is named, the log dirs of this host's broker are read.
+/// The inputs of the MirrorMaker 2 commands. If none is named, the log dirs of this host's broker are read.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MirrorSources {
     /// The properties file of MirrorMaker 2. Without it, the settings come from the connectors' topics.
-    pub mm2: Option<PathBuf>,
+    pub mm2_config: Option<PathBuf>,
     /// The clusters, each with its alias.
-    pub cluster: Vec<ClusterSource>,
+    pub clusters: Vec<ClusterSource>,
     /// Files that `mirror facts` wrote on other hosts.
-    pub facts: Vec<PathBuf>,
+    pub facts_files: Vec<PathBuf>,
     /// The version of MirrorMaker 2. It overrides the version that the connectors report.
     pub mm2_version: Option<KafkaVersion>,
 }
 
 impl MirrorSources {
     pub(crate) fn is_empty(&self) -> bool {
-        self.mm2.is_none() && self.cluster.is_empty() && self.facts.is_empty()
+        self.mm2_config.is_none() && self.clusters.is_empty() && self.facts_files.is_empty()
     }
 
-    /// Returns the arguments that select the same sources.
-    pub(crate) fn words(&self) -> Vec<String> {
+    pub(crate) fn option_arguments(&self) -> Vec<String> {
         let mut words = vec![];
         let mut add = |option: &str, value: String| words.extend(shell::option(option, value));
-        if let Some(file) = &self.mm2 {
+        if let Some(file) = &self.mm2_config {
             add("--mm2", file.display().to_string());
         }
-        for place in &self.cluster {
-            add("--cluster", format!("{}={}", place.alias, place.at));
+        for cluster in &self.clusters {
+            add("--cluster", format!("{}={}", cluster.alias, cluster.location));
         }
-        for file in &self.facts {
+        for file in &self.facts_files {
             add("--facts", file.display().to_string());
         }
         if let Some(version) = &self.mm2_version {
@@ -155,17 +152,15 @@ impl MirrorSources {
     }
 
     /// Returns the arguments of `krescue` that run a `mirror` subcommand on the same sources.
-    pub(crate) fn arguments(&self, subcommand: &[&str]) -> Vec<String> {
-        let words = ["mirror"].iter().chain(subcommand);
-        let words = words.map(|word| (*word).to_owned());
-        words.chain(self.words()).collect()
+    pub(crate) fn subcommand_arguments(&self, subcommand: &[&str]) -> Vec<String> {
+        ["mirror"].iter().chain(subcommand).map(|word| (*word).to_owned()).chain(self.option_arguments()).collect()
     }
 
     /// Returns a shell command that runs a `mirror` subcommand on the same sources, with the same client settings.
     pub(crate) fn command(&self, context: &Context, subcommand: &[&str]) -> String {
         let file = context.command_config.iter().map(|path| path.display());
         let options = file.fold(GlobalOptions::default(), GlobalOptions::command_config);
-        CommandLine::text_of([options.arguments(), self.arguments(subcommand)].concat())
+        CommandLine::text_of([options.arguments(), self.subcommand_arguments(subcommand)].concat())
     }
 }
 
@@ -174,7 +169,7 @@ impl MirrorSources {
 pub(crate) struct ClusterSource {
     /// The cluster's alias in the MirrorMaker 2 configuration.
     pub alias: String,
-    pub at: ClusterLocation,
+    pub location: ClusterLocation,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use tui_input::InputRequest;
 
 use crate::dashboard::kit::Sort;
 use crate::dashboard::panes::mirror::state::MirrorColumn;
-use crate::dashboard::panes::recovery::state::column::LogColumn;
+use crate::dashboard::panes::recovery::state::column::RecoveryColumn;
 use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use crate::dashboard::panes::segments::state::facts::MapScale;
 use crate::dashboard::panes::volumes::state::items::VolumeColumn;
@@ -43,7 +43,6 @@ pub enum PaneId {
 }
 
 impl PaneId {
-    /// The panes that exist, in their order.
     pub const ALL: [Self; 8] = [
         Self::Overview,
         Self::Recovery,
@@ -68,7 +67,6 @@ impl PaneId {
         }
     }
 
-    /// Returns the pane's name as titles and tabs show it.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Overview => "Overview",
@@ -90,80 +88,74 @@ pub enum Action {
     Nothing,
     ShowPane(PaneId),
     /// Moves by this many panes. On the overview it moves the focus.
-    BesidePane(isize),
+    CyclePane(isize),
+    /// Moves the cursor down by this many rows, or up if the number is negative.
     MoveBy(isize),
-    First,
-    Last,
+    MoveToFirst,
+    MoveToLast,
     /// Opens the selected row, or accepts the open dialog.
     Enter,
     /// Cancels or goes back. It never quits.
     Back,
-    /// Shows the partition with this dir name.
+    /// Shows the partition with this dir name, or else the topic with this name.
     JumpTo(String),
     ToggleMark,
     /// Sorts by the column so many places to the right.
-    SortBeside(isize),
-    SortBy(Sort<LogColumn>),
+    ShiftSortColumn(isize),
+    SortPartitions(Sort<RecoveryColumn>),
     SortReplicas(Sort<ReplicaColumn>),
     /// Sorts the volumes, or what fills one.
     SortVolumes(Sort<VolumeColumn>),
     SortMirror(Sort<MirrorColumn>),
     /// Opens the form that frees space, with the given values filled in.
-    FreeSpace {
+    OpenFreeSpace {
         /// The bytes to free.
         target: Option<u64>,
         /// A log dir on the volume; the selected one by default.
         dir: Option<PathBuf>,
     },
-    /// Shows other replicas: the cluster's, this host's as a follower, as a leader.
-    NextScope,
+    /// Switches between the cluster's replicas, this host's followers and this host's leaders.
+    NextReplicaScope,
     /// Shows the whole cluster's log dirs, or this host's again.
-    ClusterVolumes,
-    /// Reverses the order.
-    TurnOrder,
+    ToggleClusterVolumes,
+    ReverseOrder,
     SetFilter(String),
-    SetScale(MapScale),
-    /// Opens the retention form.
+    SetMapScale(MapScale),
+    /// Opens the retention form, which previews other limits.
     OpenWhatIf,
     /// Opens every setting of the topic, with its source.
-    OpenSettings,
-    /// Shows what the newest live change has freed so far.
-    ShowFreed,
+    OpenTopicSettings,
+    /// Shows what the newest change to the running cluster has freed so far.
+    ShowFreedSpace,
     OpenFilter,
-    OpenCommand,
-    /// Opens the list of keys.
+    OpenCommandLine,
     OpenHelp,
-    /// Opens the list of all actions.
-    OpenActs,
-    /// Shows the equivalent shell commands.
-    OpenLines,
+    OpenMenu,
+    OpenShellCommands,
     /// Reads the pane's facts again.
     Refresh,
-    /// Shows where the consumer groups of a flow resume after a failover.
-    Failover,
-    Freeze,
+    /// Shows where the consumer groups of a MirrorMaker 2 flow resume after a failover.
+    PreviewFailover,
+    ToggleFreeze,
     SaveScreen,
     /// Starts a recording in this file or in the state dir, or ends the running one.
-    Record(Option<PathBuf>),
-    /// Asks to end the program.
+    ToggleRecording(Option<PathBuf>),
     Quit,
     /// Edits the focused text field.
     Edit(InputRequest),
-    /// Takes the next or the previous completion.
-    Complete(isize),
-    /// Chooses the item with this letter in the open dialog or pane.
-    Choose(char),
+    /// Takes another completion, or moves to another field of a form. The number is 1, or -1 for Shift-Tab.
+    Tab(isize),
+    /// Passes a letter to the open dialog or pane, which decides what it means.
+    Letter(char),
     /// Runs an operation, or opens its plan.
     Do(Operation),
-    /// Chooses how the plan leaves the log dirs after recovery.
+    /// Chooses how much of a recovery Kafka repeats at its next startup.
     SetHandOver(HandOver),
     /// Opens the dialog of an action for the selected row.
     OpenForm(FormKind),
-    /// Opens the record viewer on the selected row.
     ShowRecords,
     ShowVerdict,
-    /// Opens the dialog that starts or stops the broker.
-    Service(ServiceAction),
+    OpenService(ServiceAction),
     /// Saves the deleted segments of all topics that still exist.
     SaveDeleted,
     /// Connects as the broker does to its peers.
@@ -176,7 +168,7 @@ pub enum Action {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FormKind {
-    /// Opens the verdict's next step. Without one, recovers the broker after a choice for each damaged partition.
+    /// Opens the step that krescue recommends next. Without one, it offers the repairs of each damaged partition.
     Recover,
     Truncate,
     /// Tries and changes retention limits.
@@ -193,18 +185,17 @@ pub enum FormKind {
     FirstStep,
 }
 
-/// The partitions that an action works on.
+/// The partitions that an operation works on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OperationTarget {
     All,
     /// One log dir, by its index.
     Dir(usize),
     Marked,
-    /// One partition.
-    Log(LogId),
+    Partition(LogId),
 }
 
-/// An action. One that changes anything only opens a plan.
+/// A piece of work that a menu row or a command starts. One that changes anything only opens a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Operation {
     /// Reads the batches that Kafka checks at startup.
@@ -223,37 +214,32 @@ pub enum Operation {
         /// A running broker through which the other replicas are asked for damaged batches.
         bootstrap: Option<String>,
     },
-    /// Opens the plan of a recovery.
     Recover(OperationTarget),
     /// Opens the plan that repairs one partition that needs a decision.
-    Decide(LogId, OnLoss),
-    /// Postpones the decision on a partition.
-    Leave(LogId),
-    /// Opens the truncation form.
-    AskTruncate(LogId),
-    /// Opens the plan that truncates a partition.
+    Repair(LogId, OnLoss),
+    /// Leaves a damaged partition as it is, to decide on it later.
+    Postpone(LogId),
+    AskTruncateOffset(LogId),
     Truncate(LogId, TruncationTarget),
-    /// Opens the form that frees disk space.
-    AskFree,
+    AskFreeSpace,
     CleanUp(Box<CleanupRequest>),
     /// Opens the plan that evens out the log dirs, offline or through the running broker.
     Balance,
-    /// Lists the applied plans, to undo one.
-    ListKept,
+    ListAppliedPlans,
     /// Opens a plan that changes the running cluster.
-    Change(AdminRequest),
-    /// Opens the plan that sets group offsets on a flow's target cluster.
+    ChangeCluster(AdminRequest),
+    /// Opens the plan that sets group offsets on the target cluster of a MirrorMaker 2 flow.
     Failover(FailoverRequest),
     /// Asks for new retention limits of this topic.
     AskRetention(String),
     /// Asks for the log dir to which the partition with this dir name moves.
-    AskMove(String),
+    AskMoveTarget(String),
     /// Asks for the other copy from which the partition with this dir name is salvaged.
     AskDonor(String),
     /// Opens the command line with the start of a command for the running cluster.
-    AskCommand(String),
+    PrefillCommand(String),
     /// Opens the record viewer, at an offset or a time if the text is not empty.
-    Records(PartitionDir, String),
+    ShowRecords(PartitionDir, String),
     /// Asks for the file to which the records from this offset on are written.
     Export(PartitionDir, Offset),
     Report(ReportCommand),
@@ -261,13 +247,11 @@ pub enum Operation {
     SaveDeleted(Vec<String>),
     ShowPlan,
     /// Stops a job after its current step, or a scan at once.
-    Stop,
-    /// Enables write mode.
-    Arm,
-    /// Ends write mode.
-    Disarm,
-    /// Makes the session read-only until the program ends.
-    ReadOnly,
+    StopWork,
+    EnableWrites,
+    DisableWrites,
+    /// Keeps the session read-only until krescue ends.
+    LockReadOnly,
 }
 
 impl Operation {
@@ -280,16 +264,17 @@ impl Operation {
     }
 }
 
+/// A row of the menu that `x` opens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MenuItem {
     /// The key that selects this row.
     pub letter: char,
-    pub act: Operation,
+    pub operation: Operation,
     pub text: String,
     /// The risk, as far as it is known before planning.
-    pub class: &'static str,
-    /// Why the action is not available.
-    pub refused: Option<String>,
+    pub risk: &'static str,
+    /// Why the operation is not available now.
+    pub refusal: Option<String>,
 }
 
 pub(super) const CHANGES_NOTHING: &str = "Changes nothing";

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::dashboard::forms::route::state::RouteTask;
+use crate::dashboard::forms::route::state::RouteEffect;
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::query::Query;
 use crate::dashboard::state::logs::VerifyScope;
@@ -29,95 +29,76 @@ pub enum Effect {
     /// Opens the broker of this index among those found.
     OpenBroker(usize),
     /// Lists names, sizes and checkpoints. For a stopped broker, the automatic check follows.
-    List,
+    ListLogDirs,
     /// Reads what retention depends on: names, sizes, checkpoints, the ends of indexes.
     ReadRetention,
     /// Measures the volumes and what fills them, with one `stat` for each file.
     ReadVolumes,
     /// Measures the free space of the log dirs.
-    SampleVolumes,
-    ListFiles {
-        dir: PathBuf,
-        name: String,
-    },
-    /// Finds what can be deleted to free space.
-    OfferFree {
-        dir: PathBuf,
-        target: u64,
-    },
+    MeasureFreeSpace,
+    /// Lists the files of the entry `name` in the log dir `dir`.
+    ListFiles { dir: PathBuf, name: String },
+    /// Finds what can be deleted to free `target` bytes on the volume of the log dir `dir`.
+    OfferCleanup { dir: PathBuf, target: u64 },
     /// Reads batches and makes a plan.
     Plan(Request),
     /// Reads every batch of these segments. No plan results.
     Verify(VerifyScope),
     /// Lists the plans that can be undone.
-    ListKept,
+    ListAppliedPlans,
     /// Runs the preflight rules, and lists their problems with the log dirs.
     Preflight,
     /// Cancels the requested scan or plan.
     CancelPlan,
-    /// Starts the job that applies a stored plan. The plan must have been shown and confirmed.
-    Apply {
-        plan: String,
-    },
+    /// Starts the job that applies the stored plan with this hash. The plan must have been shown and confirmed.
+    Apply { plan_hash: String },
     /// Asks a job to stop after its current step.
-    StopJob {
-        job: String,
-    },
+    StopJob { job: String },
     /// Reads bytes of a file for the detail view.
-    ReadBytes {
-        log: LogId,
-        file: PathBuf,
-        position: Position,
-    },
+    ReadBytes { log: LogId, file: PathBuf, position: Position },
     /// Starts or pauses the polling of the running cluster.
     WatchCluster(bool),
     /// Polls the running cluster now.
-    AskCluster,
-    /// Plans the failover of consumer groups to a flow's target cluster.
+    PollCluster,
+    /// Plans the failover of consumer groups to the target cluster of a MirrorMaker 2 flow.
     PlanFailover(FailoverRequest),
+    /// Reads the MirrorMaker 2 flows.
     ReadMirror,
+    /// Writes the screen to a text file.
     SaveScreen,
-    /// Starts a recording, or ends the running one.
-    Record {
-        file: Option<PathBuf>,
-        known: Vec<Fact>,
-    },
-    /// Throws away input that was typed ahead.
-    DrainInput,
-    Log {
-        target: LogLineSource,
-        level: NoticeLevel,
-        text: String,
-    },
+    /// Starts a recording that begins with the given facts, or ends the running one.
+    ToggleRecording { file: Option<PathBuf>, initial_facts: Vec<Fact> },
+    /// Keeps keys that were typed before a dialog opened from acting on it.
+    DiscardTypeAhead,
+    /// Writes a line to the Log pane.
+    Log { source: LogLineSource, level: NoticeLevel, text: String },
+    /// Ends the dashboard.
     Quit,
+    /// Plans a change to the running cluster.
     PlanChange(AdminRequest),
     /// Plans the balance of a running broker. The throttle is in bytes per second.
-    PlanBalance {
-        broker: i32,
-        throttle: Option<u64>,
-    },
-    /// Applies the stored and confirmed plan with this hash to the running cluster.
-    ApplyChange {
-        hash: String,
-        folder: AdminFolder,
-        is_lasting: bool,
-    },
+    PlanBalance { broker: i32, throttle: Option<u64> },
+    /// Applies a stored and confirmed plan to the running cluster. A lasting change is not meant to be restored.
+    ApplyChange { hash: String, folder: AdminFolder, is_lasting: bool },
+    /// Makes the checklist of a MirrorMaker 2 failover.
     MakeChecklist(ChecklistRequest),
     /// Makes all later checks and plans for this Kafka version.
-    UseVersion(KafkaVersion),
-    Ask(Query),
+    UseKafkaVersion(KafkaVersion),
+    /// Runs a background request that makes no plan.
+    Query(Query),
     /// Plans or previews what a form has submitted, in a thread. It cancels the previous submission.
     Submit(Submission),
+    /// Cancels the work of [`Self::Submit`].
     CancelSubmission,
-    Route(RouteTask),
+    /// Does I/O for the route, which is the list of steps to a serving broker.
+    Route(RouteEffect),
     /// Starts or stops following the broker's server log.
     FollowKafkaLog(bool),
 }
 
 impl Effect {
-    /// Writes a line of krescue itself to the log.
     pub(crate) fn log(level: NoticeLevel, text: impl Into<String>) -> Self {
-        Self::Log { target: LogLineSource::Krescue, level, text: text.into() }
+        Self::Log { source: LogLineSource::Krescue, level, text: text.into() }
     }
 }
 

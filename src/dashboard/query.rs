@@ -6,38 +6,35 @@ use std::sync::Arc;
 
 use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::retention::compacted_size::KeyBytes;
-use crate::present::records::{Grain, RecordWindow, WindowAnchor};
-use crate::present::service::{ServiceAction, ServiceOrder};
+use crate::present::records::{RecordWindow, WindowAnchor, WindowRowKind};
+use crate::present::service::{ConfirmedServiceAction, ServiceAction};
 use crate::terms::Offset;
 
-/// A request that belongs to no form, and does not cancel that of a form.
+/// A request that belongs to no form, and does not cancel that of a form. Its answer repeats the `id`, so that a late
+/// answer to an earlier request can be ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Query {
     /// Reads the records around `anchor` for the viewer. It cancels the previous read.
-    Records {
-        id: u64,
-        partition: PartitionDir,
-        anchor: WindowAnchor,
-        grain: Grain,
-    },
-    StopReading,
-    /// Reads the keys of a partition, which is named by its log dir and its own dir. It cancels the previous such read.
-    Keys {
-        id: u64,
-        log: (PathBuf, String),
-        is_stopped: bool,
-    },
-    StopKeys,
-    /// Reads what the consumer groups have committed.
-    Commits(PartitionDir),
+    Records { id: u64, partition: PartitionDir, anchor: WindowAnchor, grain: WindowRowKind },
+    /// Cancels the read of records.
+    CancelRecords,
+    /// Reads the record keys of a partition to estimate its size after compaction. `partition` is its log dir and its
+    /// dir name. It cancels the previous such read.
+    RecordKeys { id: u64, partition: (PathBuf, String), is_broker_down: bool },
+    /// Cancels the read of keys.
+    CancelRecordKeys,
+    /// Reads the offsets that the consumer groups have committed for a partition.
+    GroupCommits(PartitionDir),
     /// Exports the records from an offset on to a file. The result arrives as a notice.
     Export(PartitionDir, Offset, PathBuf),
+    /// Runs a command whose output is shown as text.
     Report(ReportCommand),
     /// Asks the terminal to copy this text.
-    Copy(String),
+    CopyToClipboard(String),
     /// Prepares the start or the stop for the dialog with this id.
-    OfferService(u64, ServiceAction),
-    RunService(ServiceOrder),
+    PrepareService(u64, ServiceAction),
+    /// Runs the confirmed command that starts or stops the broker.
+    RunService(ConfirmedServiceAction),
     /// Connects as the broker does to its peers, for the rest of the session.
     UseBrokerLogin,
 }
@@ -46,14 +43,14 @@ pub(crate) enum Query {
 pub(crate) enum QueryAnswer {
     /// The window of the read with this id, or `None` if no record matches.
     Records(u64, Result<Option<Arc<RecordWindow>>, String>),
-    Commits(PartitionDir, BTreeMap<String, Offset>),
+    /// The committed offset of each consumer group.
+    GroupCommits(PartitionDir, BTreeMap<String, Offset>),
+    /// The lines that the command has printed.
     Report(ReportCommand, Vec<String>),
     /// How far the read of keys with this id has come.
-    KeysProgress {
-        id: u64,
-        percent: u64,
-    },
-    Keys(u64, Result<KeyBytes, String>),
+    RecordKeysProgress { id: u64, percent: u64 },
+    /// The result of the read of keys with this id.
+    RecordKeys(u64, Result<KeyBytes, String>),
 }
 
 /// A command of the command line that changes no log dir, and whose output the dashboard shows.
@@ -67,7 +64,7 @@ pub(crate) struct ReportCommand {
 impl ReportCommand {
     /// `arguments` are the words after the name of the command.
     pub(crate) fn new(kind: ReportKind, arguments: impl IntoIterator<Item = String>) -> Self {
-        Self { kind, arguments: std::iter::once(kind.command().to_owned()).chain(arguments).collect() }
+        Self { kind, arguments: std::iter::once(kind.subcommand().to_owned()).chain(arguments).collect() }
     }
 }
 
@@ -85,7 +82,7 @@ pub(crate) enum ReportKind {
 }
 
 impl ReportKind {
-    pub(crate) fn command(self) -> &'static str {
+    pub(crate) fn subcommand(self) -> &'static str {
         match self {
             Self::Audit => "audit",
             Self::Jobs => "jobs",

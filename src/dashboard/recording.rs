@@ -12,19 +12,18 @@ use crate::present::recording::{Fact, Recorded};
 use crate::present::volumes::VolumesFacts;
 
 impl Recorded {
-    /// Returns the event that replays the fact.
-    pub(crate) fn replayed(self) -> Event {
+    pub(crate) fn into_event(self) -> Event {
         match self.fact {
-            Fact::Broker(broker) => Event::Opened(broker),
-            Fact::Listed(dirs) => Event::Listed(dirs),
-            Fact::Boot(report) => Event::Boot(report),
-            Fact::PastBoots(history) => Event::PastBoots(history),
-            Fact::Volumes(facts) => Event::Volumes(Ok(Arc::from(facts))),
+            Fact::Broker(broker) => Event::BrokerOpened(broker),
+            Fact::Listed(dirs) => Event::LogDirsListed(dirs),
+            Fact::Boot(report) => Event::StartupSampled(report),
+            Fact::PastBoots(history) => Event::PastStartups(history),
+            Fact::Volumes(facts) => Event::VolumesMeasured(Ok(Arc::from(facts))),
             Fact::Found { log_dir, dir_name, finding } => {
-                Event::Work(JobEvent::Finding { log_dir, dir_name, finding: *finding })
+                Event::WorkReported(JobEvent::Finding { log_dir, dir_name, finding: *finding })
             }
             Fact::Verified(verified) => Event::Verified(verified),
-            Fact::Cluster(facts) => Event::Cluster(facts),
+            Fact::Cluster(facts) => Event::ClusterSampled(facts),
             Fact::HiddenTopics(hidden) => Event::HiddenTopics(hidden),
             Fact::ClusterLost { cause } => Event::ClusterLost { cause, at: self.at },
         }
@@ -35,35 +34,35 @@ impl Fact {
     /// Returns the fact to record for an event; `None` for keys, ticks and krescue's own actions.
     pub(crate) fn of_event(event: &Event) -> Option<Self> {
         Some(match event {
-            Event::Opened(broker) => Self::Broker(broker.clone()),
-            Event::Listed(dirs) => Self::Listed(dirs.clone()),
-            Event::Boot(report) => Self::Boot(report.clone()),
-            Event::PastBoots(history) => Self::PastBoots(history.clone()),
-            Event::Volumes(Ok(facts)) => Self::of_volumes(facts)?,
-            Event::Work(JobEvent::Finding { log_dir, dir_name, finding }) => {
+            Event::BrokerOpened(broker) => Self::Broker(broker.clone()),
+            Event::LogDirsListed(dirs) => Self::Listed(dirs.clone()),
+            Event::StartupSampled(report) => Self::Boot(report.clone()),
+            Event::PastStartups(history) => Self::PastBoots(history.clone()),
+            Event::VolumesMeasured(Ok(facts)) => Self::of_volumes(facts)?,
+            Event::WorkReported(JobEvent::Finding { log_dir, dir_name, finding }) => {
                 Self::Found { log_dir: log_dir.clone(), dir_name: dir_name.clone(), finding: Box::new(finding.clone()) }
             }
             Event::Verified(verified) => Self::Verified(*verified),
-            Event::Cluster(facts) => Self::Cluster(facts.clone()),
+            Event::ClusterSampled(facts) => Self::Cluster(facts.clone()),
             Event::HiddenTopics(hidden) => Self::HiddenTopics(hidden.clone()),
             Event::ClusterLost { cause, .. } => Self::ClusterLost { cause: cause.clone() },
             _ => return None,
         })
     }
 
+    /// Returns `None` while the measurement is incomplete, so that only its final result is recorded.
     fn of_volumes(facts: &VolumesFacts) -> Option<Self> {
-        let is_whole = facts.report.is_whole();
-        is_whole.then(|| Self::Volumes(Box::new(facts.clone())))
+        facts.report.is_whole().then(|| Self::Volumes(Box::new(facts.clone())))
     }
 }
 
-/// Returns what is known already, for a recording that begins in the middle.
-pub(crate) fn known(world: &World) -> Vec<Fact> {
-    let hidden = &world.cluster.hidden;
+/// Returns the facts that the dashboard has already, so that a recording can begin in the middle of a session.
+pub(crate) fn known_facts(world: &World) -> Vec<Fact> {
+    let hidden = &world.cluster.hidden_topics;
     let facts = [
         world.broker.clone().map(|broker| Fact::Broker(Box::new(broker))),
-        world.listed.map(|_| Fact::Listed(listing(&world.logs))),
-        world.startup.as_ref().map(|startup| Fact::Boot(Box::new(startup.whole()))),
+        world.listed_at.map(|_| Fact::Listed(log_dir_listing(&world.logs))),
+        world.startup.as_ref().map(|startup| Fact::Boot(Box::new(startup.report_with_all_events()))),
         world.past_startups.clone().map(|history| Fact::PastBoots(Box::new(history))),
         world.volumes.as_deref().and_then(Fact::of_volumes),
         (!hidden.is_empty()).then(|| Fact::HiddenTopics(hidden.clone())),
@@ -72,13 +71,12 @@ pub(crate) fn known(world: &World) -> Vec<Fact> {
     facts.into_iter().flatten().collect()
 }
 
-/// Rebuilds the listing of the log dirs from the dashboard's rows.
-fn listing(logs: &Logs) -> Vec<LogDirOverview> {
+fn log_dir_listing(logs: &Logs) -> Vec<LogDirOverview> {
     let dirs = logs.dirs.iter().enumerate();
     dirs.map(|(index, dir)| LogDirOverview {
         path: dir.path.clone(),
-        stop: dir.stop,
-        why: dir.why.clone(),
+        stop: dir.stop_state,
+        why: dir.stop_evidence.clone(),
         findings: dir.findings.clone(),
         partitions: logs
             .rows()
@@ -87,7 +85,7 @@ fn listing(logs: &Logs) -> Vec<LogDirOverview> {
                 dir_name: row.dir_name.clone(),
                 segments: row.segments.unwrap_or(0),
                 bytes: row.bytes.unwrap_or(0),
-                startup_reads: row.startup_reads,
+                startup_reads: row.startup_read_bytes,
                 findings: row.findings.clone(),
             })
             .collect(),

@@ -1,7 +1,7 @@
 //! The large demo: the embedded broker with added partitions of any total size, some of them damaged.
 //!
-//! Their segments are copies of a generated [`Template`], which can be moved to any base offset. The partitions are
-//! registered in the metadata log, because Kafka would otherwise treat them as strays.
+//! Their segments are copies of a [`Template`] of real batches. A batch's checksum covers neither its base offset nor
+//! its leader epoch, so the same batches are valid at any offset.
 
 use std::fs;
 use std::io::Write as _;
@@ -9,7 +9,10 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::tree::{DemoError, DemoTree, append_batch, entries, find_partition, is_segment, write_crashed, write_file};
+use super::tree::{
+    DemoError, DemoTree, append_metadata_batch, first_partition_dir, is_segment, sorted_dir_entries, write_crashed,
+    write_file,
+};
 use crate::disk::{VolumeSpace, files};
 use crate::format::file_name::{
     FileKind, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, segment_file_name,
@@ -24,19 +27,17 @@ use crate::terms::{LeaderEpoch, Offset, TopicPartition, Uuid};
 
 /// The topics whose batches are repeated. They cover every codec and both timestamp types.
 const TOPICS: [&str; 6] = ["clicks", "metrics", "audit", "invoices", "telemetry", "notifications"];
-/// The number of partitions added to each topic.
-const PARTITIONS: u64 = 8;
-/// The number of the first new partition.
+const PARTITIONS_PER_TOPIC: u64 = 8;
+/// The number of the first added partition of a topic, above those that the embedded broker has.
 const FIRST_PARTITION: i32 = 10;
-/// The approximate number of segments per partition.
-const SEGMENTS: u64 = 4;
-const MIN_SEGMENT: u64 = 64 << 10;
-const MAX_SEGMENT: u64 = 64 << 20;
-/// The size of the preallocated indexes of an active segment.
+const SEGMENTS_PER_PARTITION: u64 = 4;
+const MIN_SEGMENT_BYTES: u64 = 64 << 10;
+const MAX_SEGMENT_BYTES: u64 = 64 << 20;
+/// Kafka's defaults. They give the size of the preallocated indexes of an active segment.
 const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
 
 /// The node id of the embedded broker.
-const BROKER: i32 = 1;
+const BROKER_ID: i32 = 1;
 
 /// The byte range of a batch's leader epoch, which the checksum does not cover.
 const EPOCH_FIELD: std::ops::Range<usize> = 12..16;
@@ -63,8 +64,8 @@ enum AddedDamage {
 }
 
 impl AddedDamage {
-    /// Assigns damage to partitions deterministically.
-    fn of(number: u64) -> Self {
+    /// Returns the damage of the added partition with this running number. Every fourth partition gets some.
+    fn for_partition(number: u64) -> Self {
         match number % 12 {
             3 => Self::Torn,
             6 => Self::Zeros,
@@ -91,31 +92,33 @@ pub fn write_large(
         return Err(DemoError::NoSpace { path: folder.to_owned(), needed, free });
     }
     let tree = write_crashed(folder)?;
-    let all = TOPICS.len() as u64 * PARTITIONS;
-    let each = spec.size / all;
-    let segment = (each / SEGMENTS).clamp(MIN_SEGMENT, MAX_SEGMENT);
-    let mut writer = PartitionWriter { spec, on_progress, written: 0, ends: vec![Vec::new(); tree.log_dirs.len()] };
+    let partition_count = TOPICS.len() as u64 * PARTITIONS_PER_TOPIC;
+    let partition_bytes = spec.size / partition_count;
+    let segment_bytes = (partition_bytes / SEGMENTS_PER_PARTITION).clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES);
+    let mut writer = PartitionWriter { spec, on_progress, written: 0 };
+    let mut high_watermarks_by_dir = vec![Vec::new(); tree.log_dirs.len()];
     let mut number = 0;
     for topic in TOPICS {
         let source = read_topic(&tree, topic)?;
-        let len = usize::try_from(segment).unwrap_or(usize::MAX);
+        let len = usize::try_from(segment_bytes).unwrap_or(usize::MAX);
         let mut template =
             Template::new(&source.records, len).ok_or(DemoError::Missing("batch that can be repeated"))?;
-        for partition in (FIRST_PARTITION..).take(usize::try_from(PARTITIONS).unwrap_or(0)) {
-            let at = usize::try_from(number).unwrap_or(0) % tree.log_dirs.len().max(1);
-            let Some(dir) = tree.log_dirs.get(at) else {
+        for partition in (FIRST_PARTITION..).take(usize::try_from(PARTITIONS_PER_TOPIC).unwrap_or(0)) {
+            let dir_index = usize::try_from(number).unwrap_or(0) % tree.log_dirs.len().max(1);
+            let Some(dir) = tree.log_dirs.get(dir_index) else {
                 continue;
             };
             let name = TopicPartition::new(topic, partition);
             let dir = dir.join(name.to_string());
-            let end = writer.partition(&dir, &source, &mut template, each, AddedDamage::of(number))?;
-            if let Some(ends) = writer.ends.get_mut(at) {
-                ends.push((name, end));
+            let damage = AddedDamage::for_partition(number);
+            let high_watermark = writer.write_partition(&dir, &source, &mut template, partition_bytes, damage)?;
+            if let Some(high_watermarks) = high_watermarks_by_dir.get_mut(dir_index) {
+                high_watermarks.push((name, high_watermark));
             }
             number += 1;
         }
     }
-    add_high_watermarks(&tree, &writer.ends)?;
+    add_high_watermarks(&tree, &high_watermarks_by_dir)?;
     Ok(tree)
 }
 
@@ -126,9 +129,9 @@ struct SourceTopic {
 }
 
 fn read_topic(tree: &DemoTree, topic: &str) -> Result<SourceTopic, DemoError> {
-    let dir = find_partition(tree, topic)?;
+    let dir = first_partition_dir(tree, topic)?;
     let mut records = Vec::new();
-    for path in entries(&dir)?.into_iter().filter(|path| is_segment(path)) {
+    for path in sorted_dir_entries(&dir)?.into_iter().filter(|path| is_segment(path)) {
         // The last batch may be torn. Everything from the first invalid batch on is ignored.
         records.extend(fs::read(&path).map_err(DemoError::at(&path))?);
     }
@@ -141,13 +144,11 @@ struct PartitionWriter<'a> {
     spec: LargeSpec<'a>,
     on_progress: &'a mut dyn FnMut(u64, u64),
     written: u64,
-    /// The high watermarks to write, by log dir.
-    ends: Vec<Vec<(TopicPartition, Offset)>>,
 }
 
 impl PartitionWriter<'_> {
     /// Writes a partition of `size` bytes and returns its high watermark.
-    fn partition(
+    fn write_partition(
         &mut self,
         dir: &Path,
         source: &SourceTopic,
@@ -160,38 +161,39 @@ impl PartitionWriter<'_> {
         let epochs = leader_epoch_checkpoint::encode(&[EpochEntry { epoch: LeaderEpoch(0), start_offset: Offset(0) }]);
         write_file(&dir.join(LEADER_EPOCH_CHECKPOINT), &epochs)?;
         let mut base = Offset(0);
-        let mut left = usize::try_from(size).unwrap_or(usize::MAX);
-        let mut segment = 0;
+        let mut bytes_left = usize::try_from(size).unwrap_or(usize::MAX);
+        let mut segment_index = 0;
         loop {
             if self.spec.cancel.load(Ordering::Relaxed) {
                 return Err(DemoError::Cancelled);
             }
-            let (len, offsets) = template.up_to(left);
+            let BatchStart { position: len, relative_offset: offset_count } = template.boundary_within(bytes_left);
             if len == 0 {
                 break;
             }
-            let last = left - len < template.bytes.len() / 8;
-            template.move_to(base);
-            let here = match damage {
-                AddedDamage::Flipped if segment == 1 => damage,
-                AddedDamage::Torn | AddedDamage::Zeros if last => damage,
+            // A remainder of less than an eighth of a segment is not worth another one.
+            let is_active = bytes_left - len < template.bytes.len() / 8;
+            template.renumber_from(base);
+            let segment_damage = match damage {
+                AddedDamage::Flipped if segment_index == 1 => damage,
+                AddedDamage::Torn | AddedDamage::Zeros if is_active => damage,
                 _ => AddedDamage::None,
             };
-            write_segment(dir, template, base, len, last, here)?;
+            write_segment(dir, template, base, len, is_active, segment_damage)?;
             if base.0 > 0 {
                 let path = dir.join(segment_file_name(base, FileKind::Snapshot));
                 write_file(&path, producer_snapshot::encode(&[]))?;
             }
             // The broker never acknowledged a batch that it did not finish writing.
-            base = base.plus(match here {
-                AddedDamage::Torn => template.up_to(len - 1).1,
-                _ => offsets,
+            base = base.plus(match segment_damage {
+                AddedDamage::Torn => template.boundary_within(len - 1).relative_offset,
+                _ => offset_count,
             });
-            left -= len;
-            segment += 1;
+            bytes_left -= len;
+            segment_index += 1;
             self.written += len as u64;
             (self.on_progress)(self.written, self.spec.size);
-            if last {
+            if is_active {
                 break;
             }
         }
@@ -205,71 +207,74 @@ fn write_segment(
     template: &Template,
     base: Offset,
     len: usize,
-    last: bool,
+    is_active: bool,
     damage: AddedDamage,
 ) -> Result<(), DemoError> {
     let path = dir.join(segment_file_name(base, FileKind::Log));
-    let file = files::create(&path, files::SHARED).map_err(DemoError::at(&path))?;
+    let file = files::create(&path, files::SHARED_MODE).map_err(DemoError::at(&path))?;
     let bytes = template.bytes.get(..len).unwrap_or_default();
-    let damaged = || -> std::io::Result<()> {
+    let write_with_damage = || -> std::io::Result<()> {
         (&file).write_all(bytes)?;
         match damage {
             AddedDamage::None => Ok(()),
             AddedDamage::Torn => file.set_len((len as u64).saturating_sub(23)),
             AddedDamage::Zeros => file.set_len(len as u64 + 8192),
             AddedDamage::Flipped => {
-                let at = template.middle(len) + 70;
+                // Byte 70 is in the records, after the batch header of 61 bytes.
+                let at = template.middle_batch_position(len) + 70;
                 let byte = bytes.get(at).copied().unwrap_or(0) ^ 0x10;
                 file.write_all_at(&[byte], at as u64)
             }
         }
     };
-    damaged().map_err(DemoError::at(&path))?;
-    let offsets: Vec<_> = offset_index::decode(&template.offset_index)
+    write_with_damage().map_err(DemoError::at(&path))?;
+    let offset_entries: Vec<_> = offset_index::decode(&template.offset_index)
         .filter(|entry| usize::try_from(entry.position).is_ok_and(|at| at < len))
         .collect();
-    let index = dir.join(segment_file_name(base, FileKind::Index));
-    let times = dir.join(segment_file_name(base, FileKind::TimeIndex));
-    if !last {
-        write_file(&index, offset_index::encode(&offsets))?;
-        return write_file(&times, &template.time_index);
+    let offset_index_path = dir.join(segment_file_name(base, FileKind::Index));
+    let time_index_path = dir.join(segment_file_name(base, FileKind::TimeIndex));
+    if !is_active {
+        write_file(&offset_index_path, offset_index::encode(&offset_entries))?;
+        return write_file(&time_index_path, &template.time_index);
     }
     let size = u64::from(LIMITS.segment_index_bytes.unsigned_abs());
-    write_sparse(&index, &offset_index::encode(&offsets), size)?;
-    let newest = offsets.last().map_or(0, |entry| entry.relative_offset);
-    let kept: Vec<_> =
-        time_index::decode(&template.time_index).filter(|entry| entry.relative_offset <= newest).collect();
-    write_sparse(&times, &time_index::encode(&kept), size / 12 * 12)
+    write_sparse(&offset_index_path, &offset_index::encode(&offset_entries), size)?;
+    let last_indexed = offset_entries.last().map_or(0, |entry| entry.relative_offset);
+    let time_entries: Vec<_> =
+        time_index::decode(&template.time_index).filter(|entry| entry.relative_offset <= last_indexed).collect();
+    // Kafka rounds the size down to whole entries, which have 12 bytes in a time index.
+    write_sparse(&time_index_path, &time_index::encode(&time_entries), size / 12 * 12)
 }
 
 fn write_sparse(path: &Path, bytes: &[u8], len: u64) -> Result<(), DemoError> {
     write_file(path, bytes)?;
-    files::edit(path).and_then(|file| file.set_len(len)).map_err(DemoError::at(path))
+    files::open_read_write(path).and_then(|file| file.set_len(len)).map_err(DemoError::at(path))
 }
 
 /// Adds the new partitions to the high watermark checkpoints. They get no recovery point, so recovery reads them in
 /// full.
-fn add_high_watermarks(tree: &DemoTree, ends: &[Vec<(TopicPartition, Offset)>]) -> Result<(), DemoError> {
-    for (dir, ends) in tree.log_dirs.iter().zip(ends) {
+fn add_high_watermarks(tree: &DemoTree, by_dir: &[Vec<(TopicPartition, Offset)>]) -> Result<(), DemoError> {
+    for (dir, added) in tree.log_dirs.iter().zip(by_dir) {
         let path = dir.join(HIGH_WATERMARK_CHECKPOINT);
         let bytes = fs::read(&path).unwrap_or_default();
-        let known = OffsetCheckpoint::parse(&bytes).unwrap_or_default();
-        let checkpoint = OffsetCheckpoint::new([known.entries(), ends].concat());
+        let existing = OffsetCheckpoint::parse(&bytes).unwrap_or_default();
+        let checkpoint = OffsetCheckpoint::new([existing.entries(), added].concat());
         write_file(&path, checkpoint.encode())?;
     }
     Ok(())
 }
 
-/// Appends one batch to the metadata log, with a `PartitionRecord` for each added partition.
-pub(crate) fn register_partitions(tree: &DemoTree) -> Result<(), DemoError> {
+/// Appends a `PartitionRecord` for each added partition to the metadata log. Kafka would otherwise treat them as
+/// strays.
+pub(crate) fn register_added_partitions(tree: &DemoTree) -> Result<(), DemoError> {
     let mut values = Vec::new();
     for topic in TOPICS {
-        let topic_id = topic_id(&find_partition(tree, topic)?)?;
-        for (partition, _) in (FIRST_PARTITION..).zip(0..PARTITIONS) {
+        let topic_id = topic_id(&first_partition_dir(tree, topic)?)?;
+        for (partition, _) in (FIRST_PARTITION..).zip(0..PARTITIONS_PER_TOPIC) {
             values.push(partition_record(topic_id, partition));
         }
     }
-    append_batch(tree, &values)
+    append_metadata_batch(tree, &values)
 }
 
 fn topic_id(partition: &Path) -> Result<Uuid, DemoError> {
@@ -285,7 +290,7 @@ fn partition_record(topic_id: Uuid, partition: i32) -> Vec<u8> {
     const NO_REASSIGNMENT: [u8; 2] = [1, 1];
     const LEADER_AND_PARTITION_EPOCH: [u8; 8] = [0; 8];
     const NO_TAGGED_FIELDS: [u8; 1] = [0];
-    let leader = BROKER.to_be_bytes();
+    let leader = BROKER_ID.to_be_bytes();
     let replicas = [&[2][..], &leader].concat();
     let isr = &replicas;
     [
@@ -302,14 +307,19 @@ fn partition_record(topic_id: Uuid, partition: i32) -> Vec<u8> {
     .concat()
 }
 
+/// The place in a segment at which a batch starts, which is also where the previous one ends.
+#[derive(Debug, Clone, Copy, Default)]
+struct BatchStart {
+    position: usize,
+    relative_offset: i64,
+}
+
 /// A segment that repeats real batches.
 #[derive(Debug, Default)]
 struct Template {
     bytes: Vec<u8>,
-    /// The position of each batch, and its base offset relative to the segment's.
-    batches: Vec<(usize, i64)>,
-    /// The number of offsets in the segment.
-    offsets: i64,
+    batch_starts: Vec<BatchStart>,
+    offset_count: i64,
     /// The offset index. Its entries are relative, so it fits any base offset.
     offset_index: Vec<u8>,
     time_index: Vec<u8>,
@@ -319,59 +329,56 @@ impl Template {
     /// Fills a segment of at most `len` bytes with those batches of `source` that have no producer id. Returns `None`
     /// if none fits.
     fn new(source: &[u8], len: usize) -> Option<Self> {
-        let tape = plain_batches(source);
-        let mut this = Self { bytes: Vec::with_capacity(len), ..Self::default() };
-        for (header, batch) in tape.iter().cycle() {
-            if this.bytes.len() + batch.len() > len {
+        let batches = repeatable_batches(source);
+        let mut template = Self { bytes: Vec::with_capacity(len), ..Self::default() };
+        for (header, batch) in batches.iter().cycle() {
+            if template.bytes.len() + batch.len() > len {
                 break;
             }
-            let at = this.bytes.len();
-            this.batches.push((at, this.offsets));
-            this.bytes.extend_from_slice(batch);
-            if let Some(epoch) = this.bytes.get_mut(at + EPOCH_FIELD.start..at + EPOCH_FIELD.end) {
+            let at = template.bytes.len();
+            template.batch_starts.push(BatchStart { position: at, relative_offset: template.offset_count });
+            template.bytes.extend_from_slice(batch);
+            if let Some(epoch) = template.bytes.get_mut(at + EPOCH_FIELD.start..at + EPOCH_FIELD.end) {
                 epoch.fill(0);
             }
-            this.offsets += i64::from(header.last_offset_delta) + 1;
+            template.offset_count += i64::from(header.last_offset_delta) + 1;
         }
-        (!this.batches.is_empty()).then(|| {
-            this.move_to(Offset(0));
-            this.add_indexes();
-            this
-        })
+        if template.batch_starts.is_empty() {
+            return None;
+        }
+        template.renumber_from(Offset(0));
+        template.build_indexes();
+        Some(template)
     }
 
-    /// Renumbers the batches to start at `base`.
-    fn move_to(&mut self, base: Offset) {
-        for (at, relative) in &self.batches {
-            let offset = base.plus(*relative).0.to_be_bytes();
-            if let Some(field) = self.bytes.get_mut(*at..at + offset.len()) {
+    fn renumber_from(&mut self, base: Offset) {
+        for start in &self.batch_starts {
+            let offset = base.plus(start.relative_offset).0.to_be_bytes();
+            if let Some(field) = self.bytes.get_mut(start.position..start.position + offset.len()) {
                 field.copy_from_slice(&offset);
             }
         }
     }
 
-    /// Returns the byte count and offset count of the complete batches within the first `max_len` bytes.
-    fn up_to(&self, max_len: usize) -> (usize, i64) {
+    /// Returns where the complete batches within the first `max_len` bytes end.
+    fn boundary_within(&self, max_len: usize) -> BatchStart {
         if max_len >= self.bytes.len() {
-            return (self.bytes.len(), self.offsets);
+            return BatchStart { position: self.bytes.len(), relative_offset: self.offset_count };
         }
-        let cut = self.batches.iter().rfind(|(at, _)| *at <= max_len);
-        cut.copied().unwrap_or((0, 0))
+        self.batch_starts.iter().rfind(|start| start.position <= max_len).copied().unwrap_or_default()
     }
 
     /// Returns the position of the middle batch of the first `len` bytes.
-    fn middle(&self, len: usize) -> usize {
-        let behind = self.batches.iter().find(|(at, _)| *at >= len / 2);
-        behind.map_or(0, |(at, _)| *at)
+    fn middle_batch_position(&self, len: usize) -> usize {
+        self.batch_starts.iter().find(|start| start.position >= len / 2).map_or(0, |start| start.position)
     }
 
-    fn add_indexes(&mut self) {
+    fn build_indexes(&mut self) {
         let mut scanner = SegmentScanner::new(Offset(0), self.bytes.len() as u64, LIMITS);
         loop {
             let from = usize::try_from(scanner.position().0).unwrap_or(usize::MAX);
-            match scanner.feed(self.bytes.get(from..).unwrap_or_default()) {
-                Feed::More { .. } => {}
-                Feed::Done => break,
+            if let Feed::Done = scanner.feed(self.bytes.get(from..).unwrap_or_default()) {
+                break;
             }
         }
         let scan = scanner.finish();
@@ -384,14 +391,14 @@ impl Template {
     }
 }
 
-/// Returns the valid record batches without a producer.
-fn plain_batches(mut source: &[u8]) -> Vec<(BatchHeader, &[u8])> {
+/// Returns the valid data batches without a producer id. A producer's batches would repeat its sequence numbers.
+fn repeatable_batches(mut source: &[u8]) -> Vec<(BatchHeader, &[u8])> {
     let mut batches = Vec::new();
     while let Ok((batch, rest)) = UncheckedBatch::split_first(source) {
         source = rest;
         let header = *batch.header();
-        let plain = !header.producer_id.is_some() && !header.attributes.is_control();
-        if let (true, Ok(batch)) = (plain, batch.check_crc()) {
+        let is_repeatable = !header.producer_id.is_some() && !header.attributes.is_control();
+        if is_repeatable && let Ok(batch) = batch.check_crc() {
             batches.push((header, batch.bytes()));
         }
     }
@@ -404,7 +411,7 @@ mod tests {
 
     #[test]
     fn damage_is_spread_the_same_way_each_time() {
-        let damaged = (0..48).filter(|n| AddedDamage::of(*n) != AddedDamage::None).count();
+        let damaged = (0..48).filter(|n| AddedDamage::for_partition(*n) != AddedDamage::None).count();
         assert_eq!(damaged, 12);
     }
 

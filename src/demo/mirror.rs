@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use super::tree::{DemoError, DemoTree, about, broker_in};
+use super::tree::{DemoError, DemoTree, configure_broker, read_version_and_time};
 use crate::disk::unpack;
 use crate::terms::Timestamp;
 
-/// Two real clusters and the file of the MirrorMaker 2 that ran between them; `demo-data/README.md` says how it was made.
-const MIRROR: &[u8] = include_bytes!("../../demo-data/mirror.tar.zst");
+/// Two real clusters and the file of the MirrorMaker 2 that ran between them. See `demo-data/README.md`.
+const MIRROR_ARCHIVE: &[u8] = include_bytes!("../../demo-data/mirror.tar.zst");
 
 /// The time that the operator took to notice the failure, in ms.
 const NOTICED_AFTER_MS: i64 = 600_000;
@@ -25,13 +25,13 @@ pub struct DemoMirror {
 
 /// Unpacks both clusters into the empty `folder`.
 pub fn write_mirror(folder: &Path) -> Result<DemoMirror, DemoError> {
-    unpack(MIRROR, folder)?;
-    let (kafka_version, now) = about(folder)?;
-    let dirs = |name: &str| ["data1", "data2"].map(|dir| folder.join(name).join(dir)).to_vec();
+    unpack(MIRROR_ARCHIVE, folder)?;
+    let (kafka_version, now) = read_version_and_time(folder)?;
+    let log_dirs_of = |name: &str| ["data1", "data2"].map(|dir| folder.join(name).join(dir)).to_vec();
     Ok(DemoMirror {
-        tree: broker_in(&folder.join("primary"), kafka_version, Timestamp(now.0 + NOTICED_AFTER_MS))?,
+        tree: configure_broker(&folder.join("primary"), kafka_version, Timestamp(now.0 + NOTICED_AFTER_MS))?,
         mm2: folder.join("mm2.properties"),
-        clusters: ["primary", "secondary"].map(|name| (name.to_owned(), dirs(name))).to_vec(),
+        clusters: ["primary", "secondary"].map(|name| (name.to_owned(), log_dirs_of(name))).to_vec(),
     })
 }
 

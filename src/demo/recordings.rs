@@ -10,18 +10,17 @@ const CLUSTER: &[u8] = include_bytes!("../../demo-data/cluster.jsonl.zst");
 
 /// Returns the recording of a real broker startup.
 pub fn startup_recording() -> impl Read {
-    unpacked(STARTUP)
+    decompress(STARTUP)
 }
 
 /// Returns the recording of a real cluster in which a follower falls behind and catches up.
 pub fn cluster_recording() -> impl Read {
-    unpacked(CLUSTER)
+    decompress(CLUSTER)
 }
 
-fn unpacked(packed: &'static [u8]) -> Box<dyn Read> {
-    let decoder = zstd::Decoder::with_buffer(packed);
+fn decompress(compressed: &'static [u8]) -> Box<dyn Read> {
     // The embedded data is always valid. If it were not, the caller would report the empty recording.
-    match decoder {
+    match zstd::Decoder::with_buffer(compressed) {
         Ok(decoder) => Box::new(decoder),
         Err(_) => Box::new(std::io::empty()),
     }

@@ -5,6 +5,8 @@
 //!   Once a log dir has been evacuated, the demo removes it from the configuration.
 //! - The lost metadata: a node that is its own only voter has lost its metadata log.
 //! - Retention: the larger partitions exceed a size limit.
+//!
+//! `demo-data/README.md` describes each archive and how it was generated.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
@@ -12,24 +14,23 @@ use std::path::Path;
 
 use super::full_disk::FullVolume;
 use super::marker::DemoMarker;
-use super::tree::{DemoError, DemoTree, broker_in, point_to, read_properties, required, set_properties, unpack_broker};
+use super::tree::{
+    DemoError, DemoTree, configure_broker, read_properties, required_property, set_log_dirs, set_properties,
+    unpack_broker,
+};
 use crate::disk::{enter_user_namespace, files, mount_private_tmpfs, remount_read_only, unpack};
 use crate::format::file_name::DirName;
 use crate::terms::{KafkaVersion, Timestamp};
 
-/// `demo-data/README.md` describes the archive and how it was generated.
 const BROKER_ARCHIVE: &[u8] = include_bytes!("../../demo-data/broker.tar.zst");
 /// The file in the demo's folder that holds the answers of the other brokers.
-pub(crate) const ANSWERS: &str = "answers.jsonl";
+pub(crate) const RECORDED_ANSWERS_FILE: &str = "answers.jsonl";
 const HOST: &str = "kafka-03";
 
-/// `demo-data/README.md` describes the archive.
 const DYING_DISK_ARCHIVE: &[u8] = include_bytes!("../../demo-data/dying-disk.tar.zst");
 const DYING_LOG_DIR: &str = "data2";
-/// The size of the read-only volume.
 const DYING_DISK_CAPACITY: u64 = 64 << 20;
 
-/// `demo-data/README.md` describes the archive.
 const METADATA_ARCHIVE: &[u8] = include_bytes!("../../demo-data/metadata.tar.zst");
 /// The time of the lost metadata demo, a few minutes after the node was killed.
 const LOST_METADATA_TIME: Timestamp = Timestamp(1_798_263_900_000);
@@ -52,12 +53,14 @@ pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
     Ok(tree)
 }
 
-/// Unpacks the broker of [`write_broker`] without its damage: corrects the flipped bit, and trims the three tails where Kafka does.
+/// Unpacks the broker of [`write_broker`] without its damage: trims the three torn tails where Kafka does, and corrects
+/// the flipped bit.
 pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
     let tree = write_broker(folder)?;
-    let edit = |partition: &str, base: u32, change: fn(&File) -> std::io::Result<()>| {
-        let path = folder.join(format!("{partition}/{base:020}.log"));
-        let file = files::edit(&path);
+    // The segments keep their modification times.
+    let edit_segment = |partition: &str, base_offset: u32, change: fn(&File) -> std::io::Result<()>| {
+        let path = folder.join(format!("{partition}/{base_offset:020}.log"));
+        let file = files::open_read_write(&path);
         let edited = file.and_then(|file| {
             let modified = file.metadata()?.modified()?;
             change(&file)?;
@@ -65,10 +68,10 @@ pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
         });
         edited.map_err(DemoError::at(&path))
     };
-    edit("data1/notifications-0", 1414, |file| file.set_len(11_093))?;
-    edit("data1/orders-2", 1733, |file| file.set_len(20_233))?;
-    edit("data2/telemetry-0", 1813, |file| file.set_len(10_858))?;
-    edit("data1/payments-1", 1531, |file| {
+    edit_segment("data1/notifications-0", 1414, |file| file.set_len(11_093))?;
+    edit_segment("data1/orders-2", 1733, |file| file.set_len(20_233))?;
+    edit_segment("data2/telemetry-0", 1813, |file| file.set_len(10_858))?;
+    edit_segment("data1/payments-1", 1531, |file| {
         let mut byte = [0];
         let position = 16_407;
         file.read_exact_at(&mut byte, position)?;
@@ -77,15 +80,16 @@ pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
     Ok(tree)
 }
 
-/// Unpacks the last leader of a partition that has none, with a cluster that can elect a better one.
+/// Unpacks the last leader of a now leaderless partition, with a cluster that can elect a better one.
 pub(crate) fn write_no_leader(folder: &Path) -> Result<DemoTree, DemoError> {
     write_with_answers(include_bytes!("../../demo-data/no-leader.tar.zst"), folder)
 }
 
+/// Unpacks a broker with the recorded answers of its cluster, and starts the demo's clock at the time of the recording.
 fn write_with_answers(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoError> {
     let mut tree = unpack_broker(archive, folder)?;
     let about = read_properties(&folder.join("about.properties"))?;
-    tree.now = Timestamp(required(&about, "recorded.at")?);
+    tree.now = Timestamp(required_property(&about, "recorded.at")?);
     let marker = DemoMarker { clock_start: Some(tree.now), host: Some(HOST.to_owned()), ..DemoMarker::default() };
     marker.write(folder)?;
     Ok(tree)
@@ -105,7 +109,7 @@ pub(crate) fn write_dying_disk(folder: &Path) -> Result<Result<(DemoTree, FullVo
     Ok(Ok((tree, volume)))
 }
 
-/// Returns the log dir to which the other one was evacuated: it has each of that one's partitions.
+/// Returns the log dir to which the other one was evacuated: the one that also has all partitions of the other.
 pub(crate) fn evacuation_target(folder: &Path) -> Option<&'static str> {
     let is_copied = |from: &str, to: &str| {
         let names = fs::read_dir(folder.join(from)).into_iter().flatten().flatten().map(|entry| entry.file_name());
@@ -116,15 +120,15 @@ pub(crate) fn evacuation_target(folder: &Path) -> Option<&'static str> {
     [("data2", "data1"), ("data1", "data2")].into_iter().find(|(from, to)| is_copied(from, to)).map(|(_, to)| to)
 }
 
-/// Leaves only `log_dir` in `log.dirs`.
-pub(crate) fn keep_only(folder: &Path, log_dir: &str) -> Result<(), DemoError> {
-    point_to(&folder.join("server.properties"), &[folder.join(log_dir)])
+/// Makes `log_dir` the only log dir in the broker's configuration. No file is deleted.
+pub(crate) fn keep_only_log_dir(folder: &Path, log_dir: &str) -> Result<(), DemoError> {
+    set_log_dirs(&folder.join("server.properties"), &[folder.join(log_dir)])
 }
 
 /// Unpacks the node that has lost its metadata log into the empty `folder`.
 pub(crate) fn write_lost_metadata(folder: &Path) -> Result<DemoTree, DemoError> {
     unpack(METADATA_ARCHIVE, folder)?;
-    broker_in(folder, KafkaVersion::new(4, 4, 0), LOST_METADATA_TIME)
+    configure_broker(folder, KafkaVersion::new(4, 4, 0), LOST_METADATA_TIME)
 }
 
 /// Unpacks the broker of the main demo without its damage, and with a `log.retention.bytes` that its larger partitions
@@ -135,7 +139,7 @@ pub(crate) fn write_size_limited(folder: &Path) -> Result<DemoTree, DemoError> {
     Ok(tree)
 }
 
-/// Configures the simulated broker to delete expired segments while the viewer is watching.
-pub(crate) fn hurry_retention(tree: &DemoTree) -> Result<(), DemoError> {
+/// Makes the simulated broker delete expired segments within seconds, so that the user can watch it.
+pub(crate) fn speed_up_retention(tree: &DemoTree) -> Result<(), DemoError> {
     set_properties(&tree.config, &[("log.retention.check.interval.ms", "5000"), ("log.segment.delete.delay.ms", "0")])
 }

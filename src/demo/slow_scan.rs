@@ -1,18 +1,16 @@
-//! Slows down the first scan of the default demo.
+//! Slows down the first scan of the default demo, which would otherwise end before the user sees its progress.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The bytes per second at which the scan of the demo's small broker takes long enough to be seen.
-const SCAN_RATE: u64 = 500 << 10;
+const SLOW_BYTES_PER_SECOND: u64 = 500 << 10;
 
-static IS_SLOW: AtomicBool = AtomicBool::new(false);
+static IS_NEXT_SCAN_SLOW: AtomicBool = AtomicBool::new(false);
 
-/// Notes that this process shows the default demo.
-pub(crate) fn begin() {
-    IS_SLOW.store(true, Ordering::Relaxed);
+pub(crate) fn slow_down_next_scan() {
+    IS_NEXT_SCAN_SLOW.store(true, Ordering::Relaxed);
 }
 
-/// Returns the read rate for a scan that starts now, if it is the demo's first.
+/// Returns the bytes per second for a scan that starts now, if it is the one to slow down.
 pub(crate) fn take_scan_rate() -> Option<u64> {
-    IS_SLOW.swap(false, Ordering::Relaxed).then_some(SCAN_RATE)
+    IS_NEXT_SCAN_SLOW.swap(false, Ordering::Relaxed).then_some(SLOW_BYTES_PER_SECOND)
 }

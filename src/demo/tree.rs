@@ -14,9 +14,9 @@ use crate::format::record_batch::{Attributes, BatchHeader, UncheckedBatch, encod
 use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// A real broker's log dirs as SIGKILL left them; `demo-data/README.md` says how it was made.
-const CRASHED: &[u8] = include_bytes!("../../demo-data/crashed.tar.zst");
+const CRASHED_ARCHIVE: &[u8] = include_bytes!("../../demo-data/crashed.tar.zst");
 
-/// Milliseconds after the kill at which the demo takes place: producers expire a day after their last record.
+/// How long after the kill the demo takes place. With the real clock, the producers would have expired after a day.
 const AFTER_KILL_MS: i64 = 60_000;
 
 /// An error in writing a demo.
@@ -79,40 +79,46 @@ pub struct DemoTree {
 ///
 /// Fails if a file cannot be written.
 pub fn write_crashed(folder: &Path) -> Result<DemoTree, DemoError> {
-    unpack_broker(CRASHED, folder)
+    unpack_broker(CRASHED_ARCHIVE, folder)
 }
 
 /// Unpacks the archive of a broker with two log dirs, and points its configuration at them.
 pub(super) fn unpack_broker(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoError> {
     unpack(archive, folder)?;
-    let (kafka_version, now) = about(folder)?;
-    broker_in(folder, kafka_version, now)
+    let (kafka_version, now) = read_version_and_time(folder)?;
+    configure_broker(folder, kafka_version, now)
 }
 
 /// Points the configuration in `folder` at the two log dirs beside it.
-pub(super) fn broker_in(folder: &Path, kafka_version: KafkaVersion, now: Timestamp) -> Result<DemoTree, DemoError> {
+pub(super) fn configure_broker(
+    folder: &Path,
+    kafka_version: KafkaVersion,
+    now: Timestamp,
+) -> Result<DemoTree, DemoError> {
     let log_dirs = vec![folder.join("data1"), folder.join("data2")];
     let config = folder.join("server.properties");
-    point_to(&config, &log_dirs)?;
+    set_log_dirs(&config, &log_dirs)?;
     Ok(DemoTree { config, log_dirs, kafka_version, now })
 }
 
-/// Reads the Kafka version and the demo time that an archive records.
-pub(super) fn about(folder: &Path) -> Result<(KafkaVersion, Timestamp), DemoError> {
+/// Reads the Kafka version and the demo time from the `about.properties` of an unpacked archive.
+pub(super) fn read_version_and_time(folder: &Path) -> Result<(KafkaVersion, Timestamp), DemoError> {
     let about = read_properties(&folder.join("about.properties"))?;
-    Ok((required(&about, "kafka.version")?, Timestamp(required::<i64>(&about, "killed.at")? + AFTER_KILL_MS)))
+    Ok((
+        required_property(&about, "kafka.version")?,
+        Timestamp(required_property::<i64>(&about, "killed.at")? + AFTER_KILL_MS),
+    ))
 }
 
-pub(super) fn required<T: FromStr>(about: &Properties, key: &'static str) -> Result<T, DemoError> {
-    about.get(key).and_then(|text| text.parse().ok()).ok_or(DemoError::Missing(key))
+pub(super) fn required_property<T: FromStr>(properties: &Properties, key: &'static str) -> Result<T, DemoError> {
+    properties.get(key).and_then(|text| text.parse().ok()).ok_or(DemoError::Missing(key))
 }
 
 pub(super) fn write_file(path: &Path, bytes: impl AsRef<[u8]>) -> Result<(), DemoError> {
     files::write(path, bytes).map_err(DemoError::at(path))
 }
 
-/// Returns the entries of `dir`, sorted.
-pub(super) fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
+pub(super) fn sorted_dir_entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
     let listed = fs::read_dir(dir).and_then(|listed| listed.map(|entry| Ok(entry?.path())).collect());
     let mut paths: Vec<PathBuf> = listed.map_err(DemoError::at(dir))?;
     paths.sort();
@@ -128,13 +134,11 @@ pub(super) fn read_properties(path: &Path) -> Result<Properties, DemoError> {
     Properties::parse(&bytes).map_err(|error| DemoError::Io { path: path.to_owned(), source: io::Error::other(error) })
 }
 
-/// Sets `log.dirs` in a configuration file.
-pub(super) fn point_to(config: &Path, log_dirs: &[PathBuf]) -> Result<(), DemoError> {
+pub(super) fn set_log_dirs(config: &Path, log_dirs: &[PathBuf]) -> Result<(), DemoError> {
     let paths: Vec<String> = log_dirs.iter().map(|dir| dir.display().to_string()).collect();
     set_properties(config, &[("log.dirs", &paths.join(","))])
 }
 
-/// Sets keys of a configuration.
 pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(), DemoError> {
     let mut properties = read_properties(config)?;
     for (key, value) in values {
@@ -142,20 +146,20 @@ pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(
         properties.entries.push(Property { key: (*key).to_owned(), value: (*value).to_owned(), line: 0 });
     }
     let text = properties.encode("the demo's log dirs");
-    // A dashboard may be reading the file.
+    // Replace the file atomically, because a dashboard may be reading it.
     let new = config.with_extension("new");
     write_file(&new, text)?;
     files::rename(&new, config).map_err(DemoError::at(config))
 }
 
 /// Returns the directory of partition 0 of `topic`.
-pub(super) fn find_partition(tree: &DemoTree, topic: &str) -> Result<PathBuf, DemoError> {
+pub(super) fn first_partition_dir(tree: &DemoTree, topic: &str) -> Result<PathBuf, DemoError> {
     let mut dirs = tree.log_dirs.iter().map(|dir| dir.join(format!("{topic}-0")));
     dirs.find(|dir| dir.is_dir()).ok_or(DemoError::Missing("topic to repeat"))
 }
 
-/// Appends one batch with a record for each of `values`. The segment keeps its modification time.
-pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), DemoError> {
+/// Appends a batch with a record for each of `values` to the metadata log. The segment keeps its modification time.
+pub(super) fn append_metadata_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), DemoError> {
     let mut records = Vec::new();
     let mut count = 0;
     for value in values {
@@ -163,7 +167,7 @@ pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), De
         record.encode_into(&mut records);
         count += 1;
     }
-    let dir = find_partition(tree, "__cluster_metadata")?;
+    let dir = first_partition_dir(tree, "__cluster_metadata")?;
     let path = dir.join(segment_file_name(Offset(0), FileKind::Log));
     let last =
         last_header(&fs::read(&path).map_err(DemoError::at(&path))?).ok_or(DemoError::Missing("metadata record"))?;
@@ -175,11 +179,11 @@ pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), De
         records_count: count,
         ..last
     };
-    let file = files::append(&path);
+    let file = files::open_append(&path);
     file.and_then(|mut file| {
-        let written = file.metadata()?.modified()?;
+        let modified = file.metadata()?.modified()?;
         file.write_all(&encode_batch(&header, &records))?;
-        file.set_modified(written)
+        file.set_modified(modified)
     })
     .map_err(DemoError::at(&path))
 }
@@ -187,7 +191,8 @@ pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), De
 fn last_header(mut log: &[u8]) -> Option<BatchHeader> {
     let mut last = None;
     while let Ok((batch, rest)) = UncheckedBatch::split_first(log) {
-        (last, log) = (Some(*batch.header()), rest);
+        last = Some(*batch.header());
+        log = rest;
     }
     last
 }

@@ -1,6 +1,6 @@
 //! A [`Storage`] that remembers listings and small files, so that all readers of one inspection ask the disk once.
 //!
-//! It changes nothing. A job uses [`RealStorage`], and compares its plan with the disk before the first step.
+//! It changes nothing. Stale answers are safe: the job that applies a plan first compares it with [`RealStorage`].
 
 use std::ffi::OsString;
 use std::io;
@@ -11,24 +11,23 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use foldhash::HashMap;
 
 use super::error::{DiskAction, DiskError};
-use super::hang::{Care, care_of};
+use super::hang::{GuardLevel, guard_level_of};
 use super::listing::PackedListing;
 use super::plain_file::{PAGE_BYTES, PlainFile};
 use super::storage::{DiskView, ListedEntry, ReadAt, RealStorage, Storage};
 
 /// The memory for listings, which is enough for about a million files. Further ones are read each time.
 const MAX_LISTING_BYTES: usize = 32 << 20;
-/// The memory for small files.
 const MAX_FILE_BYTES: usize = 16 << 20;
 /// What a map entry and its allocations cost beyond their contents, roughly.
 const OVERHEAD_BYTES: usize = 96;
 
 /// A view of the disk. Its clones share the memory. The default view remembers nothing.
 #[derive(Clone, Default)]
-pub(crate) struct CachedStorage(Option<Arc<Memory>>);
+pub(crate) struct CachedStorage(Option<Arc<DiskCache>>);
 
 #[derive(Default)]
-struct Memory {
+struct DiskCache {
     /// The thread that lists a directory holds its lock, so that others wait for the result.
     listings: Mutex<HashMap<OsString, Arc<Mutex<Option<PackedListing>>>>>,
     listing_bytes: AtomicUsize,
@@ -38,17 +37,17 @@ struct Memory {
 
 impl CachedStorage {
     /// Returns a view that remembers what it reads. An error is never remembered.
-    pub(crate) fn remembering() -> Self {
+    pub(crate) fn with_cache() -> Self {
         Self(Some(Arc::default()))
     }
 
     /// Frees what this view and its clones remember.
-    pub(crate) fn forget(&self) {
-        if let Some(memory) = &self.0 {
-            *lock(&memory.listings) = HashMap::default();
-            *lock(&memory.files) = HashMap::default();
-            memory.listing_bytes.store(0, Ordering::Relaxed);
-            memory.file_bytes.store(0, Ordering::Relaxed);
+    pub(crate) fn clear_cache(&self) {
+        if let Some(cache) = &self.0 {
+            *lock(&cache.listings) = HashMap::default();
+            *lock(&cache.files) = HashMap::default();
+            cache.listing_bytes.store(0, Ordering::Relaxed);
+            cache.file_bytes.store(0, Ordering::Relaxed);
         }
     }
 }
@@ -63,9 +62,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Adds an entry of `bytes` to `used`, and returns the sum before it.
-fn charge(used: &AtomicUsize, path: &Path, bytes: usize) -> usize {
-    used.fetch_add(bytes + path.as_os_str().len() + OVERHEAD_BYTES, Ordering::Relaxed)
+/// Adds the cost of an entry to `used`, and returns whether `used` was still below `limit`, so that it may be kept.
+fn try_reserve(used: &AtomicUsize, limit: usize, path: &Path, bytes: usize) -> bool {
+    used.fetch_add(bytes + path.as_os_str().len() + OVERHEAD_BYTES, Ordering::Relaxed) < limit
 }
 
 impl DiskView for CachedStorage {
@@ -74,17 +73,17 @@ impl DiskView for CachedStorage {
     }
 
     fn entries(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
-        let Some(memory) = &self.0 else {
+        let Some(cache) = &self.0 else {
             return RealStorage.list(dir);
         };
-        let slot = Arc::clone(lock(&memory.listings).entry(dir.into()).or_default());
+        let slot = Arc::clone(lock(&cache.listings).entry(dir.into()).or_default());
         let mut slot = lock(&slot);
         if let Some(listed) = slot.as_ref().and_then(PackedListing::unpack) {
             return Ok(listed);
         }
         let listed = RealStorage.list(dir)?;
-        let packed = PackedListing::of(&listed);
-        if charge(&memory.listing_bytes, dir, packed.bytes()) < MAX_LISTING_BYTES {
+        let packed = PackedListing::pack(&listed);
+        if try_reserve(&cache.listing_bytes, MAX_LISTING_BYTES, dir, packed.byte_len()) {
             *slot = Some(packed);
         }
         Ok(listed)
@@ -98,29 +97,28 @@ impl DiskView for CachedStorage {
         match self.0.as_ref().map(|_| self.list(dir)) {
             Some(Ok(listed)) => Ok((listed, Vec::new())),
             Some(Err(error)) if error.action == DiskAction::List => Err(error),
-            // The entry that cannot be inspected may be one that is spared.
+            // The full listing failed to `stat` an entry. That may be a directory for which `spares` skips the `stat`.
             _ => RealStorage.list_sparing(dir, spares),
         }
     }
 
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
-        let Some(memory) = &self.0 else {
+        let Some(cache) = &self.0 else {
             return RealStorage.open(path);
         };
-        let known = lock(&memory.files).get(path.as_os_str()).cloned();
-        let (file, len, bytes) = if let Some(bytes) = known {
-            (None, bytes.len() as u64, bytes.into())
-        } else {
-            let file = RealStorage.open(path)?;
-            let len = file.opened_len().unwrap_or(u64::MAX);
-            // A disk that fails or is remote is asked only for the bytes that are needed.
-            if len > PAGE_BYTES || care_of(path) > Some(Care::UncachedReads) {
-                return Ok(file);
-            }
-            (Some((file, Arc::clone(memory))), len, OnceLock::new())
-        };
-        let path = path.to_owned();
-        Ok(Box::new(SmallFile { path, len, file, bytes }))
+        let cached = lock(&cache.files).get(path.as_os_str()).cloned();
+        if let Some(bytes) = cached {
+            let len = bytes.len() as u64;
+            return Ok(Box::new(SmallFile { path: path.to_owned(), len, source: None, bytes: bytes.into() }));
+        }
+        let file = RealStorage.open(path)?;
+        let len = file.opened_len().unwrap_or(u64::MAX);
+        // A disk that fails or is remote is asked only for the bytes that are needed.
+        if len > PAGE_BYTES || guard_level_of(path) > Some(GuardLevel::UncachedReads) {
+            return Ok(file);
+        }
+        let source = Some((file, Arc::clone(cache)));
+        Ok(Box::new(SmallFile { path: path.to_owned(), len, source, bytes: OnceLock::new() }))
     }
 }
 
@@ -128,20 +126,21 @@ impl DiskView for CachedStorage {
 struct SmallFile {
     path: PathBuf,
     len: u64,
-    /// It is open only if the bytes were not known.
-    file: Option<(Box<dyn ReadAt>, Arc<Memory>)>,
+    /// The open file and the cache that gets its bytes. It is `None` if the bytes came from the cache.
+    source: Option<(Box<dyn ReadAt>, Arc<DiskCache>)>,
     bytes: OnceLock<Arc<[u8]>>,
 }
 
 impl SmallFile {
+    /// Returns the contents. The first call reads them, and adds them to the cache if it has room.
     fn bytes(&self) -> io::Result<&[u8]> {
-        if let (None, Some((file, memory))) = (self.bytes.get(), &self.file) {
+        if let (None, Some((file, cache))) = (self.bytes.get(), &self.source) {
             let mut bytes = vec![0; usize::try_from(self.len).map_err(io::Error::other)?];
             let read = file.fill(&mut bytes, 0)?;
             bytes.truncate(read);
             let bytes = self.bytes.get_or_init(|| bytes.into());
-            if charge(&memory.file_bytes, &self.path, read) < MAX_FILE_BYTES {
-                lock(&memory.files).insert(self.path.clone().into(), Arc::clone(bytes));
+            if try_reserve(&cache.file_bytes, MAX_FILE_BYTES, &self.path, read) {
+                lock(&cache.files).insert(self.path.clone().into(), Arc::clone(bytes));
             }
         }
         Ok(self.bytes.get().map_or(&[], |bytes| bytes))
@@ -164,7 +163,7 @@ impl ReadAt for SmallFile {
     }
 
     fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
-        match &self.file {
+        match &self.source {
             Some((file, _)) => file.next_data(position),
             None if self.may_be_hole(position) => PlainFile::open(&self.path)?.next_data(position),
             None => Ok(Some(position)),
@@ -181,7 +180,7 @@ mod tests {
     #[test]
     fn listings_and_small_files_are_remembered_unless_the_view_is_live() {
         let dir = tempfile::tempdir().unwrap();
-        let disk = CachedStorage::remembering();
+        let disk = CachedStorage::with_cache();
         let live = CachedStorage::default();
         let files = ["small", "large"].map(|name| dir.path().join(name));
         let write_and_read = |disk: &CachedStorage, byte| {

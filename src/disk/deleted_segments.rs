@@ -12,9 +12,9 @@ use rustix::fs::{Mode, OFlags};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::error::{DiskAction, DiskError};
-use super::links::path_of;
+use super::links::proc_fd_path;
 use super::listing::file_stat;
-use super::open_files::{deleted, descriptors};
+use super::open_files::{descriptors, path_before_deletion};
 use super::storage::{DiskEntryKind, FileStat, ListedEntry, ReadAt, RealStorage, Storage};
 use super::{DiskView, files};
 use crate::format::file_name::{
@@ -42,8 +42,11 @@ impl DeletedSegment {
     fn parse(dir: &Path, name: &str, stat: FileStat) -> Option<Self> {
         let renamed = name.strip_suffix(DELETED_SUFFIX);
         let is_segment = stat.kind == DiskEntryKind::File && PartitionFile::parse(renamed.unwrap_or(name)).is_log();
+        if !is_segment {
+            return None;
+        }
         Some(Self {
-            base_offset: is_segment.then(|| leading_offset(name))??,
+            base_offset: leading_offset(name)?,
             dir: dir.to_owned(),
             is_renamed: renamed.is_some(),
             stat,
@@ -52,46 +55,49 @@ impl DeletedSegment {
     }
 
     /// Returns the segments of `log_dirs` that exist only because the process `pid` has them open.
-    pub(crate) fn open_in(pid: u32, log_dirs: &[PathBuf]) -> Vec<Self> {
+    pub(crate) fn find_unlinked(pid: u32, log_dirs: &[PathBuf]) -> Vec<Self> {
         let process = PathBuf::from(format!("/proc/{pid}"));
-        let identity = |dir: &Path| RealStorage.stat(dir).ok().map(|stat| (stat.device, stat.inode));
-        let segment = |descriptor: PathBuf| {
-            let link = descriptor.read_link().ok()?;
-            let path = deleted(&link)?;
-            let dir = path.parent()?;
-            let name = path.file_name()?.to_str()?;
-            leading_offset(name)?;
-            // In a container, the log dir has another path.
-            let theirs = process.join("root").join(dir.parent()?.strip_prefix("/").ok()?);
-            let theirs = identity(&theirs).or_else(|| identity(dir.parent()?))?;
-            let log_dir = log_dirs.iter().find(|log_dir| identity(log_dir) == Some(theirs))?;
-            let found = Self::parse(&log_dir.join(dir.file_name()?), name, RealStorage.stat(&descriptor).ok()?)?;
-            let is_restored = RealStorage.stat(&found.path()).is_ok_and(|stat| stat.len >= found.stat.len);
-            // The process may have given the number to another file meanwhile.
-            (!is_restored && is_for_reading(&descriptor) && descriptor.read_link().ok()? == link)
-                .then_some(Self { descriptor: Some(descriptor), ..found })
-        };
         let by_path: BTreeMap<_, _> = descriptors(&process)
-            .filter_map(|descriptor| segment(descriptor.path()))
+            .filter_map(|descriptor| Self::from_descriptor(&process, descriptor.path(), log_dirs))
             .map(|segment| (segment.last_path(), segment))
             .collect();
         by_path.into_values().collect()
     }
 
-    /// Returns the deleted segments of the partition dir `dir`, from its listing `entries` and from `open`, the result
-    /// of `open_in`.
+    /// Returns the unlinked segment of `log_dirs` that `descriptor` in `/proc` leads to, unless it has been restored.
+    fn from_descriptor(process: &Path, descriptor: PathBuf, log_dirs: &[PathBuf]) -> Option<Self> {
+        let link = descriptor.read_link().ok()?;
+        let path = path_before_deletion(&link)?;
+        let dir = path.parent()?;
+        let name = path.file_name()?.to_str()?;
+        // Most other files are ruled out here, before any `stat`.
+        leading_offset(name)?;
+        // In a container, the log dir has another path, so it is recognized by its device and inode.
+        let identity = |dir: &Path| RealStorage.stat(dir).ok().map(|stat| (stat.device, stat.inode));
+        let through_proc = process.join("root").join(dir.parent()?.strip_prefix("/").ok()?);
+        let log_dir_id = identity(&through_proc).or_else(|| identity(dir.parent()?))?;
+        let log_dir = log_dirs.iter().find(|log_dir| identity(log_dir) == Some(log_dir_id))?;
+        let found = Self::parse(&log_dir.join(dir.file_name()?), name, RealStorage.stat(&descriptor).ok()?)?;
+        let is_restored = RealStorage.stat(&found.original_path()).is_ok_and(|stat| stat.len >= found.stat.len);
+        // The link is read again, because the process may have given the number to another file meanwhile.
+        (!is_restored && is_for_reading(&descriptor) && descriptor.read_link().ok()? == link)
+            .then_some(Self { descriptor: Some(descriptor), ..found })
+    }
+
+    /// Returns the deleted segments of the partition dir `dir`, from its listing `entries` and from `unlinked`, the
+    /// result of `find_unlinked`.
     ///
     /// A `.deleted` file counts only if it comes before the first remaining segment, so that retention deleted it. A
     /// later one was replaced by compaction or truncation.
-    pub(crate) fn of_dir(dir: &Path, entries: &[ListedEntry], open: &[Self]) -> Vec<Self> {
+    pub(crate) fn find_in_dir(dir: &Path, entries: &[ListedEntry], unlinked: &[Self]) -> Vec<Self> {
         let listed = entries.iter().filter_map(|file| Self::parse(dir, &file.name, file.stat));
-        let mut all: Vec<_> = listed.chain(open.iter().filter(|segment| segment.dir == dir).cloned()).collect();
+        let mut all: Vec<_> = listed.chain(unlinked.iter().filter(|segment| segment.dir == dir).cloned()).collect();
         let swaps = entries.iter().filter_map(|file| leading_offset(file.name.strip_suffix(SWAP_SUFFIX)?));
-        let first =
-            all.iter().filter(|segment| !segment.is_renamed).map(|segment| segment.base_offset).chain(swaps).min();
+        let remaining = all.iter().filter(|segment| !segment.is_renamed).map(|segment| segment.base_offset);
+        let first_remaining = remaining.chain(swaps).min();
         all.retain(|segment| {
             if segment.is_renamed {
-                return first.is_none_or(|first| segment.base_offset < first);
+                return first_remaining.is_none_or(|first| segment.base_offset < first);
             }
             segment.descriptor.is_some() || matches!(segment.dir_name(), DirName::Delete(_))
         });
@@ -102,7 +108,7 @@ impl DeletedSegment {
         DirName::parse(&self.dir.file_name().unwrap_or_default().to_string_lossy())
     }
 
-    /// Checks whether the broker still serves it, because someone else has deleted it.
+    /// Checks whether the broker still serves it, because a program other than Kafka has deleted it.
     pub(crate) fn is_served(&self) -> bool {
         !self.is_renamed && matches!(self.dir_name(), DirName::Normal(_))
     }
@@ -112,28 +118,29 @@ impl DeletedSegment {
         segment_file_name(self.base_offset, FileKind::Log)
     }
 
-    fn path(&self) -> PathBuf {
+    fn original_path(&self) -> PathBuf {
         self.dir.join(self.name())
     }
 
+    /// Returns the path that the file has, or had when it was unlinked.
     pub(crate) fn last_path(&self) -> PathBuf {
         self.dir.join(self.name() + if self.is_renamed { DELETED_SUFFIX } else { "" })
     }
 
     /// Opens the file, and no other that has taken its name or its descriptor.
     fn open(&self) -> io::Result<File> {
-        let checked = |file: File| {
+        let check_same = |file: File| {
             let stat = file_stat(&rustix::fs::fstat(&file)?);
             let is_same =
                 (stat.kind, stat.device, stat.inode) == (DiskEntryKind::File, self.stat.device, self.stat.inode);
             is_same.then_some(file).ok_or_else(|| io::Error::from(io::ErrorKind::NotFound))
         };
         let Some(descriptor) = &self.descriptor else {
-            return checked(files::open(&self.last_path())?);
+            return check_same(files::open(&self.last_path())?);
         };
         // A descriptor can lead to a device, on which an open alone has effects.
-        let pinned = checked(rustix::fs::open(descriptor, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?.into())?;
-        File::open(path_of(pinned.as_fd()))
+        let pinned = check_same(rustix::fs::open(descriptor, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?.into())?;
+        File::open(proc_fd_path(pinned.as_fd()))
     }
 }
 
@@ -151,10 +158,10 @@ pub(crate) struct HeldSegment {
 
 impl HeldSegment {
     /// Calls `read` with a path that leads to the file.
-    pub(crate) fn read<T>(&self, read: impl FnOnce(&Path) -> Result<T, DiskError>) -> Result<T, DiskError> {
+    pub(crate) fn with_path<T>(&self, read: impl FnOnce(&Path) -> Result<T, DiskError>) -> Result<T, DiskError> {
         let file = self.file.as_ref().map_or_else(|| self.segment.open(), File::try_clone);
         let file = file.map_err(|error| DiskError::new(DiskAction::Open, &self.segment.last_path(), error))?;
-        read(&path_of(file.as_fd()))
+        read(&proc_fd_path(file.as_fd()))
     }
 }
 
@@ -164,8 +171,8 @@ pub(crate) struct HeldSegments(BTreeMap<PathBuf, HeldSegment>);
 
 impl HeldSegments {
     /// Opens `segments` and keeps them open, as many as the limit on open files allows. A failure is not reported here:
-    /// `HeldSegment::read` tries again and returns it.
-    pub(crate) fn hold(&mut self, segments: Vec<DeletedSegment>) {
+    /// `HeldSegment::with_path` tries again and returns it.
+    pub(crate) fn keep_open(&mut self, segments: Vec<DeletedSegment>) {
         if segments.is_empty() {
             return;
         }
@@ -174,9 +181,9 @@ impl HeldSegments {
         let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
         let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         for segment in segments {
-            let fits = self.0.len() as u64 + SPARE_DESCRIPTORS < limit;
-            let file = fits.then(|| segment.open().ok()).flatten();
-            self.0.insert(segment.path(), HeldSegment { segment, file });
+            let is_below_limit = self.0.len() as u64 + SPARE_DESCRIPTORS < limit;
+            let file = is_below_limit.then(|| segment.open().ok()).flatten();
+            self.0.insert(segment.original_path(), HeldSegment { segment, file });
         }
     }
 
@@ -192,7 +199,7 @@ impl DiskView for HeldSegments {
 
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         match self.0.get(path) {
-            Some(held) => held.read(|path| RealStorage.open(path)),
+            Some(held) => held.with_path(|path| RealStorage.open(path)),
             None => RealStorage.open(path),
         }
     }

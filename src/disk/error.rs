@@ -9,24 +9,19 @@ use crate::terms::{FileError, IoFailure, Position};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DiskAction {
     List,
-    /// Reading a file's metadata.
     Stat,
     Open,
     Read,
     Write,
     Create,
     Copy,
-    /// Truncating or extending a file.
     SetLen,
     Rename,
-    /// Making a hard link.
     Link,
     Remove,
     /// Flushing to stable storage.
     Sync,
-    /// Setting owner, mode or attributes.
     SetOwner,
-    /// Setting the modification time.
     SetTime,
     Lock,
 }
@@ -91,7 +86,7 @@ impl DiskError {
     }
 
     /// Returns the error as a value that can be cloned and stored.
-    pub(crate) fn file_error(&self) -> FileError {
+    pub(crate) fn to_file_error(&self) -> FileError {
         FileError { message: self.message(), failure: IoFailure::of(&self.source) }
     }
 

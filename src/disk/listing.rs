@@ -23,79 +23,83 @@ use rustix::io::{Errno, retry_on_intr};
 
 use super::error::{DiskAction, DiskError};
 use super::storage::{DiskEntryKind, FileStat, ListedEntry};
-use super::workers::map_while_waiting;
+use super::workers::map_parallel_reads;
 use crate::format::cursor::put_unsigned_varlong;
 use crate::terms::Order;
 
 /// The size of the `getdents` buffer, in bytes.
 const DIR_BUFFER_LEN: usize = 16 << 10;
-/// How often a directory that keeps changing is read. The last listing then lacks the entries that vanished during it.
+/// How often a directory that keeps changing is read. The last listing lacks the entries that vanished during it.
 const MAX_READS: usize = 4;
 
 /// From this many subdirectories on, they are inspected in parallel. File systems spread their inodes over the disk.
 const MANY_DIRS: usize = 32;
 
+/// The result of reading a directory once.
 struct Listing {
     entries: Vec<ListedEntry>,
-    skipped: Vec<String>,
+    dirs_without_stat: Vec<String>,
+    /// Whether the directory changed while it was read.
     has_changed: bool,
 }
 
-/// Lists a directory, sorted by name. Subdirectories that match `spares` are returned separately by name and without a
-/// `stat`, if the file system reports entry types.
-///
-/// A file that Kafka renames meanwhile can be absent under both names, which looks like damage. So a directory that
-/// changes is read again.
-pub(super) fn list(dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
-    super::links::check_container_links(dir).map_err(DiskError::of(DiskAction::List, dir))?;
-    let mut listing = read_once(dir, spares)?;
-    for _ in 1..MAX_READS {
-        if !listing.has_changed {
-            break;
-        }
-        listing = match read_once(dir, spares) {
-            Err(error) if error.is_not_found() => break,
-            read => read?,
-        };
-    }
-    super::read_progress::DIRS_LISTED.add(1);
-    listing.entries.order_by(|a, b| a.name.cmp(&b.name));
-    Ok((listing.entries, listing.skipped))
-}
-
-fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError> {
-    let failed = |error: Errno| DiskError::new(DiskAction::List, dir, error.into());
-    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
-    let opened = retry_on_intr(|| rustix::fs::open(dir, flags, Mode::empty())).map_err(failed)?;
-    let modified = || rustix::fs::fstat(&opened).map(|stat| file_stat(&stat).mtime_ns);
-    let before = modified();
-    // File times are coarse, so they can hide a change.
-    let mut has_lost_entry = false;
-    let mut buffer = [MaybeUninit::uninit(); DIR_BUFFER_LEN];
-    let mut names = RawDir::new(&opened, &mut buffer);
-    let mut entries = Vec::with_capacity(16);
-    let mut skipped = Vec::new();
-    let mut dirs = Vec::new();
-    let inspect = |name: &CStr| stat_in(&opened, name);
-    let mut add = |name: &CStr, kind: FileType, stat: Result<Stat, Errno>| {
+impl Listing {
+    /// Adds the entry `name` of `dir`, given the result of its `stat`.
+    fn add(&mut self, dir: &Path, name: &CStr, kind: FileType, stat: Result<Stat, Errno>) -> Result<(), DiskError> {
         match stat {
             Ok(stat) => {
                 let text = name.to_string_lossy();
-                entries.push(ListedEntry {
+                self.entries.push(ListedEntry {
                     is_utf8: matches!(text, Cow::Borrowed(_)),
                     name: text.into_owned(),
                     is_only_name: kind == FileType::RegularFile && stat.st_nlink == 1,
                     stat: file_stat(&stat),
                 });
             }
-            Err(Errno::NOENT) => has_lost_entry = true,
+            // A vanished entry proves a change that the directory's coarse modification time can hide.
+            Err(Errno::NOENT) => self.has_changed = true,
             Err(error) => {
                 let path = dir.join(OsStr::from_bytes(name.to_bytes()));
                 return Err(DiskError::new(DiskAction::Stat, &path, error.into()));
             }
         }
         Ok(())
-    };
+    }
+}
+
+/// Lists a directory, sorted by name. Subdirectories that match `skips_stat` are returned separately by name and
+/// without a `stat`, if the file system reports entry types.
+///
+/// A file that Kafka renames meanwhile can be absent under both names, which looks like damage. So a directory that
+/// changes is read again.
+pub(super) fn list(dir: &Path, skips_stat: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
+    super::links::check_container_links(dir).map_err(DiskError::of(DiskAction::List, dir))?;
+    let mut listing = read_once(dir, skips_stat)?;
+    for _ in 1..MAX_READS {
+        if !listing.has_changed {
+            break;
+        }
+        listing = match read_once(dir, skips_stat) {
+            Err(error) if error.is_not_found() => break,
+            read => read?,
+        };
+    }
+    super::read_progress::DIRS_LISTED.add(1);
+    listing.entries.order_by(|a, b| a.name.cmp(&b.name));
+    Ok((listing.entries, listing.dirs_without_stat))
+}
+
+fn read_once(dir: &Path, skips_stat: fn(&str) -> bool) -> Result<Listing, DiskError> {
+    let failed = |error: Errno| DiskError::new(DiskAction::List, dir, error.into());
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
+    let opened = retry_on_intr(|| rustix::fs::open(dir, flags, Mode::empty())).map_err(failed)?;
+    let modified = || rustix::fs::fstat(&opened).map(|stat| file_stat(&stat).mtime_ns);
+    let modified_at_start = modified();
+    let mut buffer = [MaybeUninit::uninit(); DIR_BUFFER_LEN];
+    let mut names = RawDir::new(&opened, &mut buffer);
+    let mut listing = Listing { entries: Vec::with_capacity(16), dirs_without_stat: Vec::new(), has_changed: false };
+    let mut dirs = Vec::new();
+    let inspect = |name: &CStr| stat_in(&opened, name);
     while let Some(entry) = names.next() {
         let entry = match entry {
             Err(Errno::INTR) => continue,
@@ -108,19 +112,19 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
             continue;
         }
         if entry.file_type() != FileType::Directory {
-            add(name, entry.file_type(), inspect(name))?;
-        } else if let Some(spared) = name.to_str().ok().filter(|name| spares(name)) {
-            skipped.push(spared.to_owned());
+            listing.add(dir, name, entry.file_type(), inspect(name))?;
+        } else if let Some(name) = name.to_str().ok().filter(|name| skips_stat(name)) {
+            listing.dirs_without_stat.push(name.to_owned());
         } else {
             dirs.push(name.to_owned());
         }
     }
     let stats = match dirs.len() {
         ..MANY_DIRS => dirs.iter().map(|name| inspect(name)).collect(),
-        _ => map_while_waiting(&dirs, |name| inspect(name)),
+        _ => map_parallel_reads(&dirs, |name| inspect(name)),
     };
-    dirs.iter().zip(stats).try_for_each(|(name, stat)| add(name, FileType::Directory, stat))?;
-    Ok(Listing { entries, skipped, has_changed: has_lost_entry || modified() != before })
+    dirs.iter().zip(stats).try_for_each(|(name, stat)| listing.add(dir, name, FileType::Directory, stat))?;
+    Ok(Listing { has_changed: listing.has_changed || modified() != modified_at_start, ..listing })
 }
 
 /// Returns a file's metadata, following symlinks.
@@ -139,7 +143,7 @@ fn stat_in(dir: &OwnedFd, name: &CStr) -> Result<Stat, Errno> {
 
 pub(super) fn file_stat(stat: &Stat) -> FileStat {
     // The widths and signs of these fields differ between architectures.
-    fn fit<T: Default>(number: impl TryInto<T>) -> T {
+    fn convert<T: Default>(number: impl TryInto<T>) -> T {
         number.try_into().unwrap_or_default()
     }
     let in_ns = |seconds: i64, ns: i64| seconds.saturating_mul(1_000_000_000).saturating_add(ns);
@@ -149,35 +153,35 @@ pub(super) fn file_stat(stat: &Stat) -> FileStat {
             FileType::Directory => DiskEntryKind::Dir,
             _ => DiskEntryKind::Other,
         },
-        len: fit(stat.st_size),
-        allocated: fit::<u64>(stat.st_blocks).saturating_mul(512),
-        inode: fit(stat.st_ino),
-        device: fit(stat.st_dev),
-        mtime_ns: in_ns(fit(stat.st_mtime), fit(stat.st_mtime_nsec)),
-        changed_ns: in_ns(fit(stat.st_ctime), fit(stat.st_ctime_nsec)),
+        len: convert(stat.st_size),
+        allocated: convert::<u64>(stat.st_blocks).saturating_mul(512),
+        inode: convert(stat.st_ino),
+        device: convert(stat.st_dev),
+        mtime_ns: in_ns(convert(stat.st_mtime), convert(stat.st_mtime_nsec)),
+        changed_ns: in_ns(convert(stat.st_ctime), convert(stat.st_ctime_nsec)),
         uid: stat.st_uid,
         gid: stat.st_gid,
         mode: stat.st_mode & 0o7777,
     }
 }
 
-/// A directory listing in the packed form above.
+/// A directory listing in the packed form that the top of this file shows.
 pub(crate) struct PackedListing {
     entries: usize,
     bytes: Box<[u8]>,
 }
 
 impl PackedListing {
-    pub(crate) fn of(listed: &[ListedEntry]) -> Self {
+    pub(crate) fn pack(listed: &[ListedEntry]) -> Self {
         let mut bytes = Vec::with_capacity(64 + 40 * listed.len());
-        let mut numbers_before = [0; 13];
-        let mut name_before = "";
+        let mut previous_numbers = [0; 13];
+        let mut previous_name = "";
         for ListedEntry { name, is_utf8, is_only_name, stat } in listed {
-            let pairs = name.bytes().zip(name_before.bytes());
-            let shared = pairs.take_while(|(a, b)| a == b).count();
+            let pairs = name.bytes().zip(previous_name.bytes());
+            let prefix_len = pairs.take_while(|(a, b)| a == b).count();
             let numbers = [
-                shared as u64,
-                (name.len() - shared) as u64,
+                prefix_len as u64,
+                (name.len() - prefix_len) as u64,
                 u64::from(*is_utf8) | u64::from(*is_only_name) << 1,
                 stat.kind as u64,
                 stat.len,
@@ -190,16 +194,17 @@ impl PackedListing {
                 stat.gid.into(),
                 stat.mode.into(),
             ];
-            for (number, before) in numbers.iter().zip(numbers_before) {
-                put_unsigned_varlong(&mut bytes, number ^ before);
+            for (number, previous) in numbers.iter().zip(previous_numbers) {
+                put_unsigned_varlong(&mut bytes, number ^ previous);
             }
-            bytes.extend(name.bytes().skip(shared));
-            (numbers_before, name_before) = (numbers, name.as_str());
+            bytes.extend(name.bytes().skip(prefix_len));
+            previous_numbers = numbers;
+            previous_name = name.as_str();
         }
         Self { entries: listed.len(), bytes: bytes.into() }
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn byte_len(&self) -> usize {
         self.bytes.len()
     }
 
@@ -209,20 +214,22 @@ impl PackedListing {
         let mut name = Vec::new();
         let mut listed = Vec::with_capacity(self.entries);
         while !rest.is_empty() {
+            // Each number still has its value from the previous entry, and the stored groups of 7 bits change it.
             for number in &mut numbers {
                 let mut shift = 0;
                 while let [byte, after @ ..] = rest {
                     *number ^= u64::from(byte & 0x7f) << shift;
-                    (rest, shift) = (after, shift + 7);
+                    rest = after;
+                    shift += 7;
                     if *byte <= 0x7f {
                         break;
                     }
                 }
             }
-            let [shared, own, flags, kind, len, allocated, ..] = numbers;
+            let [prefix_len, suffix_len, flags, kind, len, allocated, ..] = numbers;
             let [.., inode, device, mtime_ns, changed_ns, uid, gid, mode] = numbers;
-            name.truncate(shared.try_into().ok()?);
-            name.extend_from_slice(rest.split_off(..usize::try_from(own).ok()?)?);
+            name.truncate(prefix_len.try_into().ok()?);
+            name.extend_from_slice(rest.split_off(..usize::try_from(suffix_len).ok()?)?);
             let mut kinds = [DiskEntryKind::File, DiskEntryKind::Dir, DiskEntryKind::Other].into_iter();
             listed.push(ListedEntry {
                 name: String::from_utf8(name.clone()).ok()?,
@@ -324,6 +331,6 @@ mod tests {
         let mut listed = RealStorage.list(dir.path()).unwrap();
         (listed[1].stat.mtime_ns, listed[1].stat.inode) = (-1, u64::MAX);
         (listed[2].stat.kind, listed[2].is_utf8) = (DiskEntryKind::Other, false);
-        assert_eq!(PackedListing::of(&listed).unpack(), Some(listed));
+        assert_eq!(PackedListing::pack(&listed).unpack(), Some(listed));
     }
 }

@@ -10,15 +10,14 @@ use nix::libc;
 
 use super::error::{DiskAction, DiskError, if_exists};
 use super::files;
-use super::hang::{Care, guarded};
-use super::mounts::identity;
+use super::hang::{GuardLevel, run_guarded};
+use super::mounts::device_and_inode;
 use super::ownership::NewOwner;
 use super::session::check_writable;
 use super::storage::Storage;
 
 pub(crate) const LOCK_FILE: &str = ".lock";
 
-/// Whether a process holds the lock of a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LockState {
     /// No process holds the lock. The file may be missing.
@@ -31,13 +30,13 @@ pub enum LockState {
 
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
-    #[error("{} is locked by {}", dir.display(), holder(*pid))]
+    #[error("{} is locked by {}", dir.display(), holder_text(*pid))]
     Held { dir: PathBuf, pid: Option<u32> },
     #[error(transparent)]
     Disk(#[from] DiskError),
 }
 
-fn holder(pid: Option<u32>) -> String {
+fn holder_text(pid: Option<u32>) -> String {
     pid.map_or_else(|| "a process that is not visible from here".to_owned(), |pid| format!("process {pid}"))
 }
 
@@ -57,8 +56,7 @@ impl Drop for LogDirLock {
 }
 
 impl LogDirLock {
-    /// Acquires a log dir's lock, or reports its holder. A missing lock file is created for the user that the log dir's
-    /// files show.
+    /// Acquires a log dir's lock, or reports its holder. A missing lock file gets the owner of the log dir's files.
     pub fn acquire(storage: &dyn Storage, dir: &Path) -> Result<Self, LockError> {
         Self::acquire_for(storage, dir, NewOwner::default())
     }
@@ -68,9 +66,9 @@ impl LogDirLock {
         let path = dir.join(LOCK_FILE);
         check_writable(DiskAction::Lock, &path)?;
         if matches!(storage.stat(&path), Err(error) if error.is_not_found()) {
-            storage.write_file(&path, b"", &owner.of_new_file(dir)?)?;
+            storage.write_file(&path, b"", &owner.for_new_file(dir)?)?;
         }
-        let file = files::edit(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
+        let file = files::open_read_write(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         // An open-file-description lock: it conflicts with Java's, and is not lost when another descriptor closes.
         match fcntl(file.as_fd(), FcntlArg::F_OFD_SETLK(&whole_file_write_lock())) {
             Ok(_) => Self::verify_path(file, &path),
@@ -85,8 +83,8 @@ impl LogDirLock {
     /// Checks that the locked file is still at `path`. A stopping broker deletes its lock file, and a lock on a deleted
     /// file protects nothing.
     fn verify_path(file: File, path: &Path) -> Result<Self, LockError> {
-        match (file.metadata(), identity(path)) {
-            (Ok(ours), Some(named)) if (ours.dev(), ours.ino()) == named => Ok(Self { file }),
+        match (file.metadata(), device_and_inode(path)) {
+            (Ok(locked), Some(at_path)) if (locked.dev(), locked.ino()) == at_path => Ok(Self { file }),
             _ => Err(LockError::Held { dir: path.parent().unwrap_or(path).to_owned(), pid: None }),
         }
     }
@@ -95,7 +93,7 @@ impl LogDirLock {
 /// Returns the state of a log dir's lock without acquiring it or changing the file.
 pub fn lock_state(dir: &Path) -> Result<LockState, DiskError> {
     let path = dir.join(LOCK_FILE);
-    let state = guarded(Care::Remote, DiskAction::Open, &path, state_of_path);
+    let state = run_guarded(GuardLevel::Remote, DiskAction::Open, &path, state_of_path);
     state.map_err(DiskError::of(DiskAction::Open, &path))?
 }
 

@@ -23,11 +23,11 @@ const LOG_DIR_NAMES: [&str; 7] = [
     CLEAN_SHUTDOWN_MARKER,
     "__cluster_metadata-0",
 ];
-/// The same for a partition dir.
+/// The names that only Kafka creates in a partition dir.
 const PARTITION_NAMES: [&str; 2] = [PARTITION_METADATA, LEADER_EPOCH_CHECKPOINT];
 
 /// The next step for a directory that is not provably a log dir.
-pub(crate) const CHECK_LOG_DIRS: &str = "Check log.dirs, and that the volume is mounted.";
+pub(crate) const CHECK_LOG_DIRS_HINT: &str = "Check log.dirs, and that the volume is mounted.";
 
 /// The entries of a log dir at one moment.
 #[derive(Debug, Clone)]
@@ -38,7 +38,7 @@ pub(crate) struct LogDirListing {
     entries: Vec<ListedEntry>,
     /// The name of each dir, sorted, and whether it is UTF-8.
     sub_dirs: Vec<(String, bool)>,
-    has_marker: bool,
+    has_clean_shutdown_marker: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,10 +53,10 @@ pub(crate) struct SubDir {
 impl LogDirListing {
     pub(crate) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         let is_numbered = |name: &str| name.ends_with(|last: char| last.is_ascii_digit());
-        let (entries, spared) = storage.list_sparing(path, is_numbered)?;
+        let (entries, numbered_dirs) = storage.list_sparing(path, is_numbered)?;
         let dirs = entries.iter().filter(|entry| entry.stat.kind == DiskEntryKind::Dir);
         let mut names: Vec<_> = dirs.map(|dir| (dir.name.clone(), dir.is_utf8)).collect();
-        names.extend(spared.into_iter().map(|name| (name, true)));
+        names.extend(numbered_dirs.into_iter().map(|name| (name, true)));
         names.sort_unstable();
         // Java treats a dangling symlink as missing.
         let marker = entries.iter().find(|entry| entry.name == CLEAN_SHUTDOWN_MARKER);
@@ -64,17 +64,17 @@ impl LogDirListing {
             DiskEntryKind::File | DiskEntryKind::Dir => true,
             DiskEntryKind::Other => storage.stat(&path.join(&marker.name)).is_ok(),
         });
-        Ok(Self { path: path.to_owned(), entries, sub_dirs: names, has_marker })
+        Ok(Self { path: path.to_owned(), entries, sub_dirs: names, has_clean_shutdown_marker: has_marker })
     }
 
     /// Returns the listing of a log dir that is not created yet.
     pub(crate) fn empty(path: &Path) -> Self {
-        Self { path: path.to_owned(), entries: Vec::new(), sub_dirs: Vec::new(), has_marker: false }
+        Self { path: path.to_owned(), entries: Vec::new(), sub_dirs: Vec::new(), has_clean_shutdown_marker: false }
     }
 
     /// Returns whether the clean shutdown marker exists. As in Kafka, any file type counts except a dangling symlink.
-    pub(crate) fn has_marker(&self) -> bool {
-        self.has_marker
+    pub(crate) fn has_clean_shutdown_marker(&self) -> bool {
+        self.has_clean_shutdown_marker
     }
 
     pub(crate) fn has_meta_properties(&self) -> bool {
@@ -141,6 +141,7 @@ pub(crate) fn not_a_log_dir_text(dir: &Path) -> String {
     )
 }
 
+/// Checks whether `dir` has one of `names`. An error counts only if none is found, but a hang ends the search.
 fn has_any(storage: &dyn Storage, dir: &Path, names: &[&str]) -> Result<bool, DiskError> {
     let mut failure = None;
     for name in names {
@@ -186,12 +187,12 @@ mod tests {
                 want("t\u{fffd}-1", false, false),
             ]
         );
-        assert!(listing.has_marker());
+        assert!(listing.has_clean_shutdown_marker());
         assert!(!listing.has_meta_properties());
         let marker = dir.path().join(CLEAN_SHUTDOWN_MARKER);
         std::fs::remove_file(&marker).unwrap();
         std::os::unix::fs::symlink("nowhere", marker).unwrap();
         let dangling = LogDirListing::read(&RealStorage, dir.path()).unwrap();
-        assert!(!dangling.has_marker());
+        assert!(!dangling.has_clean_shutdown_marker());
     }
 }

@@ -8,7 +8,6 @@ mod error;
 pub(crate) mod files;
 mod foreign_files;
 mod hang;
-mod io_priority;
 mod links;
 mod listing;
 mod lock;
@@ -17,7 +16,6 @@ mod mount_history;
 mod mounts;
 mod open_files;
 mod ownership;
-mod page_cache;
 mod plain_file;
 mod private_dir;
 mod private_mount;
@@ -39,22 +37,21 @@ mod workers;
 pub(crate) use cached_storage::CachedStorage;
 pub(crate) use deleted_segments::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use error::if_exists;
-pub(crate) use foreign_files::ForeignFiles;
+pub(crate) use foreign_files::UserFileAccess;
 pub(crate) use hang::{
-    first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,
-    watch_failing_dir, watch_log_dirs,
+    become_idle_reader, has_stuck_call, is_answering_dir, report_hangs_to, run_with_timeout, spawn_without_signals,
+    unless_hung, watch_failing_dir, watch_log_dirs,
 };
-pub(crate) use io_priority::become_idle_reader;
 pub(crate) use links::{check_container_links, refuse_links_below};
 pub(crate) use listing::PackedListing;
 pub(crate) use lock::{LOCK_FILE, LockError};
-pub(crate) use log_dir::{CHECK_LOG_DIRS, LogDirListing, NamedBy, SubDir, is_log_dir, not_a_log_dir_text};
+pub(crate) use log_dir::{CHECK_LOG_DIRS_HINT, LogDirListing, NamedBy, SubDir, is_log_dir, not_a_log_dir_text};
 pub(crate) use mount_history::{FileTimes, MountHistory, is_written_out};
 #[cfg(feature = "testing")]
 pub(crate) use mounts::parse_mount;
 pub(crate) use mounts::{dirs_mounted_by_containers, mount_of, mounts_seen_from_here, read_mounts};
 pub(crate) use open_files::{DeletedOpenFile, deleted_files_of, deleted_open_files};
-pub(crate) use ownership::{BrokerUser, Inheritance, NewOwner, may_give_to_group};
+pub(crate) use ownership::{BrokerUser, InheritedAttributes, NewOwner, may_give_to_group};
 pub(crate) use plain_file::PAGE_BYTES;
 pub(crate) use private_dir::PrivateDir;
 pub(crate) use private_mount::{
@@ -62,20 +59,20 @@ pub(crate) use private_mount::{
 };
 pub(crate) use rate_limit::sleep_unless_stopped;
 pub(crate) use read_progress::ReadTally;
-pub(crate) use reclaimable::{ContainerData, MIN_RECLAIMABLE_BYTES, OtherFile, deletable_files, other_files};
-pub(crate) use segment_bytes::WINDOW;
-pub(crate) use session::{changes_forbidden, confine_changes, confined_to, forbid_changes};
-pub(crate) use space_holders::{Extents, HolderSearch, SpaceHolder};
+pub(crate) use reclaimable::{ContainerDirs, MIN_RECLAIMABLE_BYTES, OtherFile, deletable_files, other_files};
+pub(crate) use segment_bytes::WINDOW_BYTES;
+pub(crate) use session::{confine_changes, confined_to, forbid_changes, read_only_reason};
+pub(crate) use space_holders::{ExtentCheck, HolderSearch, SpaceHolder};
 pub(crate) use storage::{DiskEntryKind, DiskView, append_to_file};
 pub(crate) use tree_usage::{TreeUsage, tree_usage};
 pub(crate) use unchanged::{FileVersion, IdentifiedFile, cache_identity, mount_identity};
 pub(crate) use unpack::unpack;
 pub(crate) use user::User;
 #[cfg(feature = "testing")]
-pub(crate) use volume::ext_bytes_in;
-pub(crate) use volume::{VolumeSpace, ext_bytes, is_on_parents_mount, pool_of, simulate_volumes};
+pub(crate) use volume::size_in_ext_superblock;
+pub(crate) use volume::{VolumeSpace, ext_file_system_bytes, is_on_parents_mount, pool_id_of, simulate_volumes};
 pub(crate) use volume_sync::VolumeSync;
-pub(crate) use workers::{MAX_WAITING, cores, map_while_waiting, release_free_memory, run_workers};
+pub(crate) use workers::{MAX_PARALLEL_READS, cpu_thread_count, map_parallel_reads, release_free_memory, run_workers};
 
 pub use error::{DiskAction, DiskError};
 pub use lock::{LockState, LogDirLock, lock_state};

@@ -33,8 +33,8 @@ pub(crate) struct MountHistory {
     /// The kernel's name of the device.
     device: String,
     /// The mount began at this time or earlier.
-    pub(crate) began: SystemTime,
-    /// When that was measured.
+    pub(crate) mounted_since: SystemTime,
+    /// When `mounted_since` was measured.
     pub(crate) measured_at: SystemTime,
 }
 
@@ -49,14 +49,14 @@ impl MountHistory {
         let (file_system, age) = match volume.fs_type.as_str() {
             "ext4" => {
                 let journal = format!("jbd2/{device}-8");
-                let logged = || journal_age(&read_to_string(format!("/proc/fs/{journal}/info")).ok()?);
-                (FileSystem::Ext4, kernel_thread_age(&journal).or_else(logged)?)
+                let age_by_transactions = || journal_age(&read_to_string(format!("/proc/fs/{journal}/info")).ok()?);
+                (FileSystem::Ext4, kernel_thread_age(&journal).or_else(age_by_transactions)?)
             }
             "xfs" => (FileSystem::Xfs, kernel_thread_age(&format!("xfsaild/{device}"))?),
             _ => return None,
         };
         let measured_at = SystemTime::now();
-        Some(Self { file_system, device, began: measured_at.checked_sub(age)?, measured_at })
+        Some(Self { file_system, device, mounted_since: measured_at.checked_sub(age)?, measured_at })
     }
 
     /// Returns how many bytes were written to the volume since it was mounted. ext4 counts them only after a sync.
@@ -65,6 +65,7 @@ impl MountHistory {
             FileSystem::Ext4 => ext4_counter(&self.device, "session_write_kbytes")?.checked_mul(1024),
             FileSystem::Xfs => {
                 let stats = read_to_string(format!("/sys/fs/xfs/{}/stats/stats", self.device)).ok()?;
+                // The second number of this line counts the bytes of all `write` calls.
                 let counters = stats.lines().find_map(|line| line.strip_prefix("xpc "))?;
                 counters.split(' ').nth(1)?.parse().ok()
             }
@@ -72,7 +73,7 @@ impl MountHistory {
     }
 
     /// Checks whether ext4 may have counted an error or a warning, such as a failed write. XFS counts none.
-    pub(crate) fn may_have_failed(&self) -> bool {
+    pub(crate) fn may_have_failed_writes(&self) -> bool {
         let counters = ["errors_count", "warning_count"];
         self.file_system == FileSystem::Ext4 && counters.iter().any(|name| ext4_counter(&self.device, name) != Some(0))
     }
@@ -106,9 +107,9 @@ fn journal_age(info: &str) -> Option<Duration> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FileTimes {
-    pub(crate) born: SystemTime,
-    pub(crate) written: SystemTime,
-    /// The last change of the inode. Unlike `written`, no program can set it back.
+    pub(crate) created: SystemTime,
+    pub(crate) modified: SystemTime,
+    /// The last change of the inode. Unlike `modified`, no program can set it back.
     pub(crate) changed: SystemTime,
 }
 
@@ -117,7 +118,7 @@ impl FileTimes {
     pub(crate) fn of(path: &Path) -> io::Result<Self> {
         let stat = path.metadata()?;
         let changed = Duration::new(stat.ctime().unsigned_abs(), stat.ctime_nsec().try_into().unwrap_or(0));
-        Ok(Self { born: stat.created()?, written: stat.modified()?, changed: UNIX_EPOCH + changed })
+        Ok(Self { created: stat.created()?, modified: stat.modified()?, changed: UNIX_EPOCH + changed })
     }
 }
 

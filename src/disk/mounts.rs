@@ -52,20 +52,19 @@ pub(crate) fn mount_of<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount
 ///
 /// The path is on one of this process's own mounts if possible, because `/proc/PID/root` ends with the other process.
 pub(crate) fn mounts_seen_from_here(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
-    let ours = read_mounts();
-    let theirs = mounts_of_process(dir).into_iter().map(|mount| {
+    let own_mounts = read_mounts();
+    let pairs = mounts_of_process(dir).into_iter().map(|mount| {
         let point = mount.mount_point;
         let through_proc = dir.join("root").join(point.strip_prefix("/").unwrap_or(&point));
-        let here = (ours.iter().filter(|ours| ours.device == mount.device))
-            .filter_map(|ours| Some(ours.mount_point.join(mount.root.strip_prefix(&ours.root).ok()?)))
-            .find(|path| identity(path).is_some() && identity(path) == identity(&through_proc));
-        (point, here.unwrap_or(through_proc))
+        let on_own_mount = (own_mounts.iter().filter(|own| own.device == mount.device))
+            .filter_map(|own| Some(own.mount_point.join(mount.root.strip_prefix(&own.root).ok()?)))
+            .find(|path| device_and_inode(path).is_some() && device_and_inode(path) == device_and_inode(&through_proc));
+        (point, on_own_mount.unwrap_or(through_proc))
     });
-    theirs.collect()
+    pairs.collect()
 }
 
-/// Returns the device and the inode of a file.
-pub(super) fn identity(path: &Path) -> Option<(u64, u64)> {
+pub(super) fn device_and_inode(path: &Path) -> Option<(u64, u64)> {
     use std::os::unix::fs::MetadataExt as _;
     std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok()
 }
@@ -74,15 +73,16 @@ pub(super) fn identity(path: &Path) -> Option<(u64, u64)> {
 ///
 /// It compares mount tables and opens none of the mounts, because a network mount of a container may hang.
 pub(crate) fn dirs_mounted_by_containers(mount_point: &Path) -> Vec<PathBuf> {
-    let ours = read_mounts();
-    let Some(volume) = ours.iter().rfind(|mount| mount.mount_point == mount_point) else {
+    let own_mounts = read_mounts();
+    let Some(volume) = own_mounts.iter().rfind(|mount| mount.mount_point == mount_point) else {
         return Vec::new();
     };
-    let mut seen_roots = Vec::from_iter(identity(Path::new("/")));
+    // A process with another root directory than this one's is in a container. One process for each root is enough.
+    let mut visited_roots = Vec::from_iter(device_and_inode(Path::new("/")));
     let mut found = Vec::new();
     for process in std::fs::read_dir("/proc").into_iter().flatten().flatten() {
-        match identity(&process.path().join("root")) {
-            Some(root) if !seen_roots.contains(&root) => seen_roots.push(root),
+        match device_and_inode(&process.path().join("root")) {
+            Some(root) if !visited_roots.contains(&root) => visited_roots.push(root),
             _ => continue,
         }
         for mount in mounts_of_process(&process.path()) {
@@ -109,6 +109,7 @@ pub(super) fn missing_mount(fstab: &str, mounts: &[Mount], path: &Path) -> Optio
     (!is_mounted).then_some(deepest)
 }
 
+/// Parses one line of the table.
 pub(crate) fn parse_mount(line: &[u8]) -> Option<Mount> {
     let fields: Vec<&[u8]> = line.split(|byte| *byte == b' ').collect();
     let separator = fields.iter().position(|field| *field == b"-")?;

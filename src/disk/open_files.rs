@@ -7,9 +7,9 @@ use std::time::Duration;
 use crate::terms::{Order, Timestamp};
 
 /// The time allowed for a child of another process between `fork` and `exec`.
-const BEFORE_EXEC: Duration = Duration::from_millis(100);
+const WAIT_FOR_EXEC: Duration = Duration::from_millis(100);
 
-/// A process that may write to a log dir.
+/// A process that has a file of a log dir open. [`users_in`] also returns those that only read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Writer {
     pub pid: u32,
@@ -24,7 +24,7 @@ pub struct Writer {
 /// Without privileges, only processes of the same user are visible.
 pub fn writers_in(dirs: &[PathBuf]) -> Vec<Writer> {
     let real = real_paths(dirs);
-    other_pids().filter_map(|pid| writer(pid, &real)).collect()
+    other_pids().filter_map(|pid| as_writer(pid, &real)).collect()
 }
 
 /// Returns the other processes that have a file below one of `dirs` open or mapped, even read-only.
@@ -32,23 +32,24 @@ pub fn writers_in(dirs: &[PathBuf]) -> Vec<Writer> {
 /// Without privileges, only processes of the same user are visible.
 pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
     let real = real_paths(dirs);
-    let inside = |path: &Path| real.iter().any(|dir| path.starts_with(dir));
     let user = |pid: u32| {
         let process = PathBuf::from(format!("/proc/{pid}"));
         let open = descriptors(&process).find_map(|fd| file_below(&fd.path(), &real));
-        let mapped = || {
-            let maps = std::fs::read(process.join("maps")).ok()?;
-            // The name of any mapped file may be invalid UTF-8.
-            String::from_utf8_lossy(&maps).lines().find_map(|line| {
-                let path = PathBuf::from(line.get(line.find('/')?..)?);
-                let link = process.join("map_files").join(line.split(' ').next()?);
-                (inside(&path) && !is_another_file(&link, &path)).then_some(path)
-            })
-        };
-        let file = open.or_else(mapped)?;
+        let file = open.or_else(|| mapped_file_below(&process, &real))?;
         (!is_about_to_exec(&process)).then(|| Writer { pid, command: command_of(&process), file })
     };
     other_pids().filter_map(user).collect()
+}
+
+/// Returns a file below one of `dirs` that `process` has mapped into memory.
+fn mapped_file_below(process: &Path, dirs: &[PathBuf]) -> Option<PathBuf> {
+    let maps = std::fs::read(process.join("maps")).ok()?;
+    // Each line starts with the address range, and ends with the path, which may be invalid UTF-8.
+    String::from_utf8_lossy(&maps).lines().find_map(|line| {
+        let path = PathBuf::from(line.get(line.find('/')?..)?);
+        let link = process.join("map_files").join(line.split(' ').next()?);
+        (dirs.iter().any(|dir| path.starts_with(dir)) && !is_another_file(&link, &path)).then_some(path)
+    })
 }
 
 /// A deleted file that a process still has open. Its space is freed when the process closes it.
@@ -79,20 +80,20 @@ pub(crate) fn deleted_files_of(pid: u32, devices: &[u64]) -> Vec<DeletedOpenFile
 }
 
 fn deleted_files(pids: impl Iterator<Item = u32>, devices: &[u64]) -> Vec<DeletedOpenFile> {
-    let mut seen = std::collections::BTreeSet::new();
-    let mut held = Vec::new();
+    let mut inodes = std::collections::BTreeSet::new();
+    let mut files = Vec::new();
     for pid in pids {
         let process = PathBuf::from(format!("/proc/{pid}"));
         for fd in descriptors(&process) {
-            let Some(file) = std::fs::read_link(fd.path()).ok().and_then(|link| deleted(&link)) else {
+            let Some(file) = std::fs::read_link(fd.path()).ok().and_then(|link| path_before_deletion(&link)) else {
                 continue;
             };
             let Ok(metadata) = std::fs::metadata(fd.path()) else {
                 continue;
             };
-            let is_held = metadata.is_file() && metadata.nlink() == 0;
-            if is_held && devices.contains(&metadata.dev()) && seen.insert((metadata.dev(), metadata.ino())) {
-                held.push(DeletedOpenFile {
+            let is_unlinked = metadata.is_file() && metadata.nlink() == 0;
+            if is_unlinked && devices.contains(&metadata.dev()) && inodes.insert((metadata.dev(), metadata.ino())) {
+                files.push(DeletedOpenFile {
                     pid,
                     command: command_of(&process),
                     file,
@@ -103,12 +104,12 @@ fn deleted_files(pids: impl Iterator<Item = u32>, devices: &[u64]) -> Vec<Delete
             }
         }
     }
-    held.order_by(|a, b| b.allocated.cmp(&a.allocated).then_with(|| a.file.cmp(&b.file)));
-    held
+    files.order_by(|a, b| b.allocated.cmp(&a.allocated).then_with(|| a.file.cmp(&b.file)));
+    files
 }
 
 /// Returns the former path of a file that `/proc` marks as deleted.
-pub(super) fn deleted(link: &Path) -> Option<PathBuf> {
+pub(super) fn path_before_deletion(link: &Path) -> Option<PathBuf> {
     let name = link.to_str()?.strip_suffix(" (deleted)")?;
     name.starts_with('/').then(|| PathBuf::from(name))
 }
@@ -131,30 +132,31 @@ fn is_another_file(link: &Path, path: &Path) -> bool {
     differs && !is_deleted && std::fs::read_link(link).is_ok_and(|target| target == path)
 }
 
-fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
+/// Returns the process `pid` if it has a file below one of `dirs` open for writing, and did not just inherit it.
+fn as_writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
     let process = PathBuf::from(format!("/proc/{pid}"));
-    let held = || {
+    let writable_file = || {
         descriptors(&process).find_map(|entry| {
             let file = file_below(&entry.path(), dirs)?;
             is_writable(&process, Path::new(&entry.file_name())).then_some(file)
         })
     };
-    held()?;
+    writable_file()?;
     if is_about_to_exec(&process) {
         return None;
     }
     // A process that runs the same program as its parent may be between `fork` and `exec`, which closes the files.
-    if parent_of(&process).is_some_and(|parent| program(&process) == program(&parent)) {
-        std::thread::sleep(BEFORE_EXEC);
+    if parent_of(&process).is_some_and(|parent| executable_of(&process) == executable_of(&parent)) {
+        std::thread::sleep(WAIT_FOR_EXEC);
     }
-    let file = held()?;
+    let file = writable_file()?;
     Some(Writer { pid, command: command_of(&process), file })
 }
 
 /// Returns whether `process` is a child of this one that has not called `exec` yet, and so only inherited the files.
 fn is_about_to_exec(process: &Path) -> bool {
     let own = PathBuf::from(format!("/proc/{}", std::process::id()));
-    parent_of(process) == Some(own) && program(process) == program(Path::new("/proc/self"))
+    parent_of(process) == Some(own) && executable_of(process) == executable_of(Path::new("/proc/self"))
 }
 
 fn real_paths(dirs: &[PathBuf]) -> Vec<PathBuf> {
@@ -178,7 +180,7 @@ fn command_of(process: &Path) -> String {
     std::fs::read_to_string(process.join("comm")).unwrap_or_default().trim_end().to_owned()
 }
 
-pub(super) fn program(process: &Path) -> Option<PathBuf> {
+pub(super) fn executable_of(process: &Path) -> Option<PathBuf> {
     std::fs::read_link(process.join("exe")).ok()
 }
 
@@ -188,8 +190,8 @@ fn parent_of(process: &Path) -> Option<PathBuf> {
     Some(PathBuf::from(format!("/proc/{parent}")))
 }
 
-fn is_writable(process: &Path, number: &Path) -> bool {
-    let text = std::fs::read_to_string(process.join("fdinfo").join(number)).unwrap_or_default();
+fn is_writable(process: &Path, descriptor: &Path) -> bool {
+    let text = std::fs::read_to_string(process.join("fdinfo").join(descriptor)).unwrap_or_default();
     text.lines()
         .find_map(|line| line.strip_prefix("flags:"))
         .and_then(|flags| u32::from_str_radix(flags.trim(), 8).ok())

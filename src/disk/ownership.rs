@@ -13,14 +13,14 @@ use rustix::io::{Errno, retry_on_intr};
 use serde::{Deserialize, Serialize};
 
 use super::error::{DiskAction, DiskError};
-use super::hang::{Care, guarded};
-use super::links::{ResolvedPath, path_of};
+use super::hang::{GuardLevel, run_guarded};
+use super::links::{NameRole, ResolvedPath, proc_fd_path};
 use crate::format::file_name::{
     HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
 };
 
 /// The Linux limit for an attribute value or a list of attribute names, in bytes.
-const MAX_ATTRIBUTE: usize = 64 << 10;
+const MAX_ATTRIBUTE_BYTES: usize = 64 << 10;
 
 /// The attributes of a file that krescue creates, so that the broker's user can keep using it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +37,8 @@ impl Ownership {
     /// Reads the attributes of `path`. For a directory, the mode is that of a file in it, without execute or set-id
     /// bits.
     pub fn of(path: &Path) -> io::Result<Self> {
-        let (mut owner, metadata) = Self::read(path, !path.is_dir())?;
+        let role = if path.is_dir() { NameRole::Directory } else { NameRole::File };
+        let (mut owner, metadata) = Self::read(path, role)?;
         if metadata.is_dir() {
             owner.mode &= 0o666;
         }
@@ -49,7 +50,7 @@ impl Ownership {
 
     /// Reads what a copy of the directory `dir` must receive, with its ACLs.
     pub(crate) fn of_dir(dir: &Path) -> Result<Self, DiskError> {
-        let read = guarded(Care::Remote, DiskAction::Stat, dir, |path| Self::read(path, false));
+        let read = run_guarded(GuardLevel::Remote, DiskAction::Stat, dir, |path| Self::read(path, NameRole::Directory));
         Ok(read.flatten().map_err(DiskError::of(DiskAction::Stat, dir))?.0)
     }
 
@@ -69,16 +70,16 @@ impl Ownership {
         self
     }
 
-    fn read(path: &Path, is_file: bool) -> io::Result<(Self, Metadata)> {
-        let mut place = ResolvedPath::of(path)?;
-        let entry = File::from(place.follow(is_file)?.ok_or(Errno::NOENT)?);
+    fn read(path: &Path, role: NameRole) -> io::Result<(Self, Metadata)> {
+        let mut resolved = ResolvedPath::resolve_parent(path)?;
+        let entry = File::from(resolved.follow(role)?.ok_or(Errno::NOENT)?);
         let metadata = entry.metadata()?;
         let mut owner =
             Self { uid: metadata.uid(), gid: metadata.gid(), mode: metadata.mode() & 0o7777, attributes: Vec::new() };
-        match place.link.filter(|link| link.user.uid != owner.uid) {
+        match resolved.user_link.filter(|link| link.user.uid != owner.uid) {
             // A link must not make root create a file in the name of another user.
-            Some(link) => (owner.uid, owner.gid) = (link.user.uid, link.user.gid),
-            None => owner.attributes = attributes(&path_of(entry.as_fd())),
+            Some(link) => owner = Self { uid: link.user.uid, gid: link.user.gid, ..owner },
+            None => owner.attributes = kept_attributes(&proc_fd_path(entry.as_fd())),
         }
         Ok((owner, metadata))
     }
@@ -99,9 +100,10 @@ impl Ownership {
             retry_on_intr(|| rustix::fs::fchmod(file.as_fd(), mode))?;
         }
         for (name, value) in &self.attributes {
-            let now = read_sized(|value| rustix::fs::fgetxattr(file, name.as_c_str(), value));
-            let is_no_acl = value.is_empty() && name.to_bytes().starts_with(b"system.");
-            if now.map_or(is_no_acl, |now| now == *value) {
+            let current = read_with_buffer(|value| rustix::fs::fgetxattr(file, name.as_c_str(), value));
+            let removes_acl = value.is_empty() && name.to_bytes().starts_with(b"system.");
+            let is_up_to_date = current.map_or(removes_acl, |current| current == *value);
+            if is_up_to_date {
                 continue;
             }
             let set = || rustix::fs::fsetxattr(file, name.as_c_str(), value, XattrFlags::empty());
@@ -119,7 +121,7 @@ impl Ownership {
 
 /// The attributes of a directory that a new file inherits, and keeps when it is renamed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Inheritance {
+pub(crate) struct InheritedAttributes {
     device: u64,
     uid: u32,
     gid: u32,
@@ -128,7 +130,7 @@ pub(crate) struct Inheritance {
     attributes: Vec<(CString, Option<Vec<u8>>)>,
 }
 
-impl Inheritance {
+impl InheritedAttributes {
     /// Reads the attributes of `dir`, following symlinks.
     pub(crate) fn of(dir: &Path) -> io::Result<Self> {
         let metadata = std::fs::metadata(dir)?;
@@ -146,15 +148,15 @@ impl Inheritance {
     }
 }
 
-/// Reads the attributes that a rewritten file keeps.
-fn attributes(path: &Path) -> Vec<(CString, Vec<u8>)> {
+/// Reads the extended attributes that a rewritten file keeps.
+fn kept_attributes(path: &Path) -> Vec<(CString, Vec<u8>)> {
     let kept = attribute_names(path).into_iter().filter(|name| is_kept(name));
     kept.filter_map(|name| attribute(path, &name).map(|value| (name, value))).collect()
 }
 
 /// Returns the attribute names, or none if the file system does not support attributes.
 fn attribute_names(path: &Path) -> Vec<CString> {
-    read_sized(|names| rustix::fs::listxattr(path, names))
+    read_with_buffer(|names| rustix::fs::listxattr(path, names))
         .unwrap_or_default()
         .split_inclusive(|byte| *byte == 0)
         .filter_map(|name| Some(CStr::from_bytes_with_nul(name).ok()?.to_owned()))
@@ -162,12 +164,12 @@ fn attribute_names(path: &Path) -> Vec<CString> {
 }
 
 fn attribute(path: &Path, name: &CStr) -> Option<Vec<u8>> {
-    read_sized(|value| rustix::fs::getxattr(path, name, value))
+    read_with_buffer(|value| rustix::fs::getxattr(path, name, value))
 }
 
-/// Tries a small buffer first: the kernel allocates one of the same size at each call.
-fn read_sized(read: impl Fn(&mut [u8]) -> Result<usize, Errno>) -> Option<Vec<u8>> {
-    [256, MAX_ATTRIBUTE].into_iter().find_map(|size| {
+/// Returns what `read` puts into a buffer. A small one is tried first, because the kernel allocates as much each time.
+fn read_with_buffer(read: impl Fn(&mut [u8]) -> Result<usize, Errno>) -> Option<Vec<u8>> {
+    [256, MAX_ATTRIBUTE_BYTES].into_iter().find_map(|size| {
         let mut bytes = vec![0; size];
         let len = read(&mut bytes).ok()?;
         bytes.truncate(len);
@@ -178,11 +180,11 @@ fn read_sized(read: impl Fn(&mut [u8]) -> Result<usize, Errno>) -> Option<Vec<u8
 /// Returns whether a rewritten file keeps the attribute. Hashes and capabilities are bound to the old contents.
 fn is_kept(name: &CStr) -> bool {
     let name = name.to_bytes();
-    let of_bytes: [&[u8]; 3] = [b"security.capability", b"security.evm", b"security.ima"];
+    let bound_to_contents: [&[u8]; 3] = [b"security.capability", b"security.evm", b"security.ima"];
     name.starts_with(b"system.posix_acl_")
         || name.starts_with(b"user.")
         || name.starts_with(b"trusted.")
-        || (name.starts_with(b"security.") && !of_bytes.contains(&name))
+        || (name.starts_with(b"security.") && !bound_to_contents.contains(&name))
 }
 
 /// Checks whether this process can give one of its files to the group `gid`.
@@ -205,38 +207,28 @@ pub(crate) struct NewOwner(Option<BrokerUser>);
 
 impl NewOwner {
     /// Only root can give a file to another user, so any other process ignores `user`.
-    pub(crate) fn of(user: Option<BrokerUser>) -> Self {
+    pub(crate) fn new(user: Option<BrokerUser>) -> Self {
         Self(if geteuid().is_root() { user } else { None })
     }
 
     /// Returns the owner and mode with which `path` is written. An existing file keeps its own.
-    pub(crate) fn of_file(self, log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
-        Ownership::of(path).or_else(|_| {
-            let owner = self.of_new_file(log_dir)?;
-            // Where root has taken over the top of a log dir, a partition dir still shows the broker's user.
-            let parent = if owner.uid == 0 { path.parent().and_then(|dir| Ownership::of(dir).ok()) } else { None };
-            let (uid, gid) = parent
-                .filter(|parent| parent.uid != 0)
-                .map_or((owner.uid, owner.gid), |parent| (parent.uid, parent.gid));
-            Ok(Ownership { uid, gid, ..owner })
+    pub(crate) fn for_file(self, log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
+        if let Ok(existing) = Ownership::of(path) {
+            return Ok(existing);
+        }
+        let owner = self.for_new_file(log_dir)?;
+        // Where root has taken over the top of a log dir, a partition dir still shows the broker's user.
+        let parent = if owner.uid == 0 { path.parent().and_then(|dir| Ownership::of(dir).ok()) } else { None };
+        Ok(match parent {
+            Some(parent) if parent.uid != 0 => Ownership { uid: parent.uid, gid: parent.gid, ..owner },
+            _ => owner,
         })
     }
 
-    /// Returns the owner and mode of a new file. They are those of `meta.properties`, which show how the broker creates
-    /// files, unless another user has formatted the dir.
-    pub(crate) fn of_new_file(self, log_dir: &Path) -> Result<Ownership, DiskError> {
+    /// Returns the owner and mode of a new file. Without a model file, the owner is that of the log dir.
+    pub(crate) fn for_new_file(self, log_dir: &Path) -> Result<Ownership, DiskError> {
         let dir = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
-        let file = |name| Ownership::of(&log_dir.join(name)).ok();
-        // Choose an existing file whose owner and mode are copied. Without one, the owner is that of the log dir.
-        let model = match file(META_PROPERTIES) {
-            // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
-            meta if dir.uid == 0 && meta.as_ref().is_none_or(|meta| meta.uid == 0) => {
-                let checkpoints = [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT];
-                checkpoints.into_iter().filter_map(file).find(|checkpoint| checkpoint.uid != 0).or(meta)
-            }
-            meta => meta.filter(|meta| meta.uid == dir.uid || dir.uid == 0),
-        };
-        let owner = match model {
+        let owner = match model_file(log_dir, dir.uid) {
             Some(file) => {
                 // Some images give the log dir to root's group, of which their user is no member.
                 let gid = if may_give_to_group(dir.gid) { dir.gid } else { file.gid };
@@ -253,10 +245,26 @@ impl NewOwner {
     }
 
     /// Returns the owner and mode of a new directory.
-    pub(crate) fn of_new_dir(self, log_dir: &Path) -> Result<Ownership, DiskError> {
-        let Ownership { uid, gid, .. } = self.of_new_file(log_dir)?;
+    pub(crate) fn for_new_dir(self, log_dir: &Path) -> Result<Ownership, DiskError> {
+        let Ownership { uid, gid, .. } = self.for_new_file(log_dir)?;
         Ok(Ownership { uid, gid, ..Ownership::of_dir(log_dir)? })
     }
+}
+
+/// Returns the attributes of a file that shows how the broker creates files. That is `meta.properties`, unless another
+/// user has formatted the log dir.
+fn model_file(log_dir: &Path, dir_uid: u32) -> Option<Ownership> {
+    let file = |name| Ownership::of(&log_dir.join(name)).ok();
+    let meta = file(META_PROPERTIES);
+    if dir_uid != 0 {
+        return meta.filter(|meta| meta.uid == dir_uid);
+    }
+    if meta.as_ref().is_some_and(|meta| meta.uid != 0) {
+        return meta;
+    }
+    // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
+    let checkpoints = [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT];
+    checkpoints.into_iter().filter_map(file).find(|checkpoint| checkpoint.uid != 0).or(meta)
 }
 
 #[cfg(test)]

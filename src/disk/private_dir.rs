@@ -10,11 +10,11 @@ use nix::fcntl::{OFlag, openat};
 use nix::sys::stat::Mode;
 use nix::unistd::{UnlinkatFlags, geteuid, unlinkat};
 
-use super::files::place_to_change;
-use super::links::path_of;
-use super::session::Changed;
+use super::files::resolve_for_change;
+use super::links::proc_fd_path;
+use super::session::LinkEffect;
 
-/// An open directory that belongs to one user, and that only a trusted group may also write to. A rename does not affect it.
+/// An open directory that only its owner and one trusted group may write to. A rename does not affect it.
 #[derive(Debug)]
 pub(crate) struct PrivateDir {
     dir: File,
@@ -24,14 +24,16 @@ pub(crate) struct PrivateDir {
 }
 
 impl PrivateDir {
+    /// Opens a directory of this process's user.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        Self::of_user(path, geteuid().as_raw(), None)
+        Self::open_owned_by(path, geteuid().as_raw(), None)
     }
 
     /// Opens a directory of any user. The files of another user can only be read and deleted.
-    pub(crate) fn of_user(path: &Path, owner: u32, group: Option<u32>) -> io::Result<Self> {
+    pub(crate) fn open_owned_by(path: &Path, owner: u32, group: Option<u32>) -> io::Result<Self> {
         let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW;
-        let dir = private(place_to_change(path, Changed::Name)?.open(flags, 0)?, owner, group)?;
+        let dir =
+            refuse_unless_private(resolve_for_change(path, LinkEffect::ChangesLink)?.open(flags, 0)?, owner, group)?;
         Ok(Self { dir, owner, group })
     }
 
@@ -40,18 +42,17 @@ impl PrivateDir {
         Ok(self.dir.try_lock()?)
     }
 
-    pub(crate) fn read(&self, name: &str) -> io::Result<File> {
+    pub(crate) fn open_read(&self, name: &str) -> io::Result<File> {
         self.open_file(name, OFlag::O_RDONLY, self.owner)
     }
 
-    /// Opens a file for reading and writing.
-    pub(crate) fn edit(&self, name: &str) -> io::Result<File> {
+    pub(crate) fn open_read_write(&self, name: &str) -> io::Result<File> {
         self.open_file(name, OFlag::O_RDWR, geteuid().as_raw())
     }
 
     /// Opens a file for writing. A missing or untrusted one is replaced with an empty one.
-    pub(crate) fn edit_or_replace(&self, name: &str) -> io::Result<File> {
-        self.edit(name).or_else(|_| {
+    pub(crate) fn open_or_replace(&self, name: &str) -> io::Result<File> {
+        self.open_read_write(name).or_else(|_| {
             let _ = self.remove(name);
             self.create(name)
         })
@@ -69,7 +70,7 @@ impl PrivateDir {
 
     fn open_file(&self, name: &str, flags: OFlag, owner: u32) -> io::Result<File> {
         let flags = flags | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
-        private(openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(), owner, self.group)
+        refuse_unless_private(openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(), owner, self.group)
     }
 
     pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
@@ -81,11 +82,11 @@ impl PrivateDir {
     }
 
     pub(crate) fn entries(&self) -> io::Result<std::fs::ReadDir> {
-        std::fs::read_dir(path_of(self.dir.as_fd()))
+        std::fs::read_dir(proc_fd_path(self.dir.as_fd()))
     }
 }
 
-fn private(file: File, owner: u32, group: Option<u32>) -> io::Result<File> {
+fn refuse_unless_private(file: File, owner: u32, group: Option<u32>) -> io::Result<File> {
     if !is_private(&file.metadata()?, owner, group) {
         return Err(io::Error::other("another user can write to it"));
     }

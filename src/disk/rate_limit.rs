@@ -36,8 +36,8 @@ pub(crate) fn sleep_unless_stopped(time: Duration, stop: &AtomicBool) -> bool {
 fn shared_clock(rate: u64) -> Arc<Mutex<Instant>> {
     let mut clocks = CLOCKS.lock().unwrap_or_else(PoisonError::into_inner);
     clocks.retain(|(_, clock)| clock.strong_count() > 0);
-    let known = clocks.iter().find(|(known, _)| *known == rate).and_then(|(_, clock)| clock.upgrade());
-    known.unwrap_or_else(|| {
+    let existing = clocks.iter().find(|(clock_rate, _)| *clock_rate == rate).and_then(|(_, clock)| clock.upgrade());
+    existing.unwrap_or_else(|| {
         let clock = Arc::new(Mutex::new(Instant::now()));
         clocks.push((rate, Arc::downgrade(&clock)));
         clock
@@ -46,21 +46,21 @@ fn shared_clock(rate: u64) -> Arc<Mutex<Instant>> {
 
 impl ReadRateLimiter {
     pub fn unlimited() -> Self {
-        Self::limited(None)
+        Self::with_rate(None)
     }
 
     /// Returns a limiter for the given rate. `None` means unlimited.
-    pub(crate) fn limited(bytes_per_second: Option<u64>) -> Self {
+    pub(crate) fn with_rate(bytes_per_second: Option<u64>) -> Self {
         Self { limit: bytes_per_second.map(|rate| (rate.max(1), shared_clock(rate))), stop: None }
     }
 
     /// Makes the limiter wait only until `stop` is set.
-    pub(crate) fn until(mut self, stop: Arc<AtomicBool>) -> Self {
+    pub(crate) fn with_stop_flag(mut self, stop: Arc<AtomicBool>) -> Self {
         self.stop = Some(stop);
         self
     }
 
-    /// Checks whether the flag of [`Self::until`] is set.
+    /// Checks whether the flag of [`Self::with_stop_flag`] is set.
     pub(crate) fn is_stopped(&self) -> bool {
         self.stop.as_ref().is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
@@ -68,22 +68,22 @@ impl ReadRateLimiter {
     /// Accounts for `bytes`, and sleeps until the rate allows them.
     pub fn acquire(&self, bytes: u64) {
         if self.limit.is_some() {
-            let never = AtomicBool::new(false);
-            sleep_unless_stopped(self.delay(bytes, Instant::now()), self.stop.as_deref().unwrap_or(&never));
+            let never_stops = AtomicBool::new(false);
+            sleep_unless_stopped(self.delay(bytes, Instant::now()), self.stop.as_deref().unwrap_or(&never_stops));
         }
     }
 
     /// Accounts for `bytes` read at `now`, and returns how long the reader must wait.
     fn delay(&self, bytes: u64, now: Instant) -> Duration {
-        let Some((rate, next_free)) = &self.limit else {
+        let Some((rate, clock)) = &self.limit else {
             return Duration::ZERO;
         };
         #[expect(clippy::cast_precision_loss, reason = "a rate needs no more than 52 bits")]
         let cost = Duration::from_secs_f64(bytes as f64 / *rate as f64);
-        let mut paid = next_free.lock().unwrap_or_else(PoisonError::into_inner);
-        let earliest = now.checked_sub(BURST).unwrap_or(*paid);
-        *paid = (*paid).max(earliest) + cost;
-        paid.saturating_duration_since(now)
+        let mut wait_until = clock.lock().unwrap_or_else(PoisonError::into_inner);
+        let earliest = now.checked_sub(BURST).unwrap_or(*wait_until);
+        *wait_until = (*wait_until).max(earliest) + cost;
+        wait_until.saturating_duration_since(now)
     }
 }
 
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_rate_is_kept() {
-        let limiter = ReadRateLimiter::limited(Some(4 << 20));
+        let limiter = ReadRateLimiter::with_rate(Some(4 << 20));
         // After an idle second, only the burst of 100 ms is credited.
         let now = Instant::now() + Duration::from_secs(1);
         let delays = [(); 3].map(|()| limiter.delay(1 << 20, now).as_millis());
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn two_readers_share_one_rate() {
-        let [first, second] = [(); 2].map(|()| ReadRateLimiter::limited(Some(2 << 20)));
+        let [first, second] = [(); 2].map(|()| ReadRateLimiter::with_rate(Some(2 << 20)));
         let now = Instant::now() + Duration::from_secs(1);
         let delays = [&first, &second, &first].map(|reader| reader.delay(1 << 20, now).as_millis());
         assert_eq!(delays, [400, 900, 1400]);
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_stop_ends_the_wait() {
-        let limiter = ReadRateLimiter::limited(Some(1)).until(Arc::new(AtomicBool::new(true)));
+        let limiter = ReadRateLimiter::with_rate(Some(1)).with_stop_flag(Arc::new(AtomicBool::new(true)));
         let started = Instant::now();
         limiter.acquire(100);
         assert!(started.elapsed().as_secs() < 50);

@@ -46,7 +46,7 @@ impl ReadTally {
         tally
     }
 
-    pub(super) fn of_file(device: u64, inode: u64) -> Vec<Arc<Self>> {
+    pub(super) fn all_of_file(device: u64, inode: u64) -> Vec<Arc<Self>> {
         let tallies = TALLIES.read().unwrap_or_else(PoisonError::into_inner);
         tallies.get(&(device, inode)).into_iter().flatten().filter_map(Weak::upgrade).collect()
     }
@@ -59,7 +59,8 @@ impl ReadTally {
         self.unread().iter().map(|(start, end)| end - start).sum()
     }
 
-    pub(super) fn on_read(&self, read: Range<u64>) {
+    /// Removes `read` from the unread ranges. Of each range that it overlaps, the parts on either side remain.
+    pub(super) fn record_read(&self, read: Range<u64>) {
         let mut unread = self.unread();
         while let Some((&start, &end)) = unread.range(..read.end).next_back().filter(|(_, end)| **end > read.start) {
             unread.remove(&start);
@@ -71,9 +72,9 @@ impl ReadTally {
 impl Drop for ReadTally {
     fn drop(&mut self) {
         let mut tallies = TALLIES.write().unwrap_or_else(PoisonError::into_inner);
-        let others = tallies.entry(self.file).or_default();
-        others.retain(|tally| tally.strong_count() > 0);
-        if others.is_empty() {
+        let of_this_file = tallies.entry(self.file).or_default();
+        of_this_file.retain(|tally| tally.strong_count() > 0);
+        if of_this_file.is_empty() {
             tallies.remove(&self.file);
         }
     }
@@ -87,10 +88,10 @@ mod tests {
     fn each_byte_counts_once() {
         let tally = ReadTally::begin(0, 0, 100);
         for (read, unread) in [(10..20, 90), (10..20, 90), (30..30, 90), (90..200, 80), (5..50, 45), (0..100, 0)] {
-            tally.on_read(read);
+            tally.record_read(read);
             assert_eq!(tally.unread_bytes(), unread);
         }
         drop(tally);
-        assert!(ReadTally::of_file(0, 0).is_empty());
+        assert!(ReadTally::all_of_file(0, 0).is_empty());
     }
 }

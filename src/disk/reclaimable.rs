@@ -1,20 +1,20 @@
 //! Finds the files on a volume that are not Kafka's: heap dumps, core files, rotated logs and other large files.
 //!
-//! [`ContainerData`] recognizes the directories of an image, or of a container other than the broker's. A container
+//! [`ContainerDirs`] recognizes the directories of an image, or of a container other than the broker's. A container
 //! engine's data can be anywhere, and its records are readable only by root. So the layout counts, and not the path.
 
 use std::collections::HashMap;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
-use super::volume::pool_of;
+use super::volume::pool_id_of;
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::other_file::{CRASH_DUMP_HEADER_LEN, OtherFileKind, is_crash_dump_header};
 use crate::terms::{Order, Timestamp};
 
 /// Limits on the depth of the search and on the number of entries visited.
 const MAX_DEPTH: usize = 4;
-const MAX_NAMES: usize = 50_000;
+const MAX_ENTRIES: usize = 50_000;
 /// The smallest file that is worth reporting, in bytes.
 pub(crate) const MIN_RECLAIMABLE_BYTES: u64 = 1 << 20;
 /// ZooKeeper keeps its snapshots and transaction logs in a directory of this name.
@@ -53,41 +53,43 @@ pub(crate) fn deletable_files(
     mount: &Path,
     log_dirs: &[PathBuf],
     excluded: &[PathBuf],
-    mut containers: ContainerData,
+    mut containers: ContainerDirs,
 ) -> Vec<OtherFile> {
     let mut files = other_files(mount, log_dirs, &mut |dir| {
-        !excluded.iter().any(|excluded_dir| excluded_dir == dir)
-            && (containers.leads_to_own(dir) || !containers.is_foreign(dir))
+        let is_excluded = excluded.iter().any(|excluded_dir| excluded_dir == dir);
+        !is_excluded && (containers.contains_broker_dir(dir) || !containers.belongs_to_others(dir))
     });
     // A container can also mount a single file.
-    files.retain(|file| !containers.is_foreign(&file.dir.join(&file.name)));
+    files.retain(|file| !containers.belongs_to_others(&file.dir.join(&file.name)));
     files
 }
 
 /// Returns the files on the volume mounted at `mount`, largest first. Only rotated logs are returned at any size.
 ///
-/// The search does not go below `log_dirs` or the log dir of any other broker, and asks `enters` about each other dir.
+/// The search does not go below `log_dirs` or the log dir of any other broker, and `enters` can exclude further dirs.
 pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn FnMut(&Path) -> bool) -> Vec<OtherFile> {
     let Ok(device) = std::fs::metadata(mount).map(|metadata| metadata.dev()) else {
         return Vec::new();
     };
-    let pool = pool_of(mount);
+    let pool = pool_id_of(mount);
     let mut found = Vec::new();
     let mut dirs = std::collections::VecDeque::from([(mount.to_owned(), 0)]);
-    let mut names = 0;
+    let mut visited_entries = 0;
     while let Some((dir, depth)) = dirs.pop_front() {
         let is_log_dir = log_dirs.contains(&dir) || dir.join(META_PROPERTIES).exists();
         let entries = std::fs::read_dir(&dir).into_iter().flatten().flatten();
-        for entry in entries.take(MAX_NAMES.saturating_sub(names)) {
+        for entry in entries.take(MAX_ENTRIES.saturating_sub(visited_entries)) {
             // A log dir has thousands of partitions, and none of them is entered.
             if is_log_dir && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 continue;
             }
-            names += 1;
+            visited_entries += 1;
             let (Ok(metadata), Ok(name)) = (entry.metadata(), entry.file_name().into_string()) else {
                 continue;
             };
-            if metadata.dev() != device && (rustix::fs::major(device) != 0 || pool_of(&entry.path()) != pool) {
+            // The subvolumes of a btrfs or ZFS pool have devices of their own, whose major number is 0.
+            let is_in_same_pool = || rustix::fs::major(device) == 0 && pool_id_of(&entry.path()) == pool;
+            if metadata.dev() != device && !is_in_same_pool() {
                 continue;
             }
             if metadata.is_dir() {
@@ -99,7 +101,7 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn F
             if !metadata.is_file() {
                 continue;
             }
-            let kind = match OtherFileKind::of(&name) {
+            let kind = match OtherFileKind::from_file_name(&name) {
                 OtherFileKind::CoreDump if !is_crash_dump(&entry.path()) => OtherFileKind::Unknown,
                 kind => kind,
             };
@@ -128,42 +130,43 @@ fn is_crash_dump(path: &Path) -> bool {
     read.is_ok() && is_crash_dump_header(&header)
 }
 
-/// The directories of a broker, and those of the containers beside it.
-pub(crate) struct ContainerData {
-    own: Vec<PathBuf>,
+/// Distinguishes the broker's directories from those of images and of the other containers on its host.
+pub(crate) struct ContainerDirs {
+    broker_dirs: Vec<PathBuf>,
     mounted_by_others: Vec<PathBuf>,
+    /// The results of `belongs_to_others` so far.
     answers: HashMap<PathBuf, bool>,
 }
 
-impl ContainerData {
-    /// `own` are the directories that the broker writes to, and `mounted` those that any container mounts.
-    pub(crate) fn new(own: Vec<PathBuf>, mut mounted: Vec<PathBuf>) -> Self {
+impl ContainerDirs {
+    /// `broker_dirs` are those that the broker writes to, and `mounted` those that any container mounts.
+    pub(crate) fn new(broker_dirs: Vec<PathBuf>, mut mounted: Vec<PathBuf>) -> Self {
         // A monitoring agent mounts a whole disk, which does not make the files on it the agent's.
-        mounted.retain(|dir| !own.iter().any(|own_dir| own_dir.starts_with(dir)));
-        Self { own, mounted_by_others: mounted, answers: HashMap::new() }
+        mounted.retain(|dir| !broker_dirs.iter().any(|broker_dir| broker_dir.starts_with(dir)));
+        Self { broker_dirs, mounted_by_others: mounted, answers: HashMap::new() }
     }
 
     /// Checks whether `dir`, which may also be a file, belongs to an image or to another container.
-    pub(crate) fn is_foreign(&mut self, dir: &Path) -> bool {
-        if let Some(known) = self.answers.get(dir) {
-            return *known;
+    pub(crate) fn belongs_to_others(&mut self, dir: &Path) -> bool {
+        if let Some(answer) = self.answers.get(dir) {
+            return *answer;
         }
-        let answer = if self.own.iter().any(|own_dir| own_dir == dir) {
+        let answer = if self.broker_dirs.iter().any(|broker_dir| broker_dir == dir) {
             false
         } else if is_container_volume(dir) {
-            !self.leads_to_own(dir)
+            !self.contains_broker_dir(dir)
         } else if self.mounted_by_others.iter().any(|mounted| mounted == dir) || is_container_store(dir) {
             true
         } else {
-            dir.parent().is_some_and(|parent| self.is_foreign(parent))
+            dir.parent().is_some_and(|parent| self.belongs_to_others(parent))
         };
         self.answers.insert(dir.to_owned(), answer);
         answer
     }
 
     /// Checks whether one of the broker's directories is at or below `dir`.
-    pub(crate) fn leads_to_own(&self, dir: &Path) -> bool {
-        self.own.iter().any(|own_dir| own_dir.starts_with(dir))
+    pub(crate) fn contains_broker_dir(&self, dir: &Path) -> bool {
+        self.broker_dirs.iter().any(|broker_dir| broker_dir.starts_with(dir))
     }
 }
 
@@ -202,7 +205,7 @@ mod tests {
         write("kafka/t-0/java_pid8.hprof", 4 << 20);
         write("small.log.1", 10);
         let log_dirs = [dir.path().join("kafka")];
-        let found = deletable_files(dir.path(), &log_dirs, &[], ContainerData::new(log_dirs.to_vec(), Vec::new()));
+        let found = deletable_files(dir.path(), &log_dirs, &[], ContainerDirs::new(log_dirs.to_vec(), Vec::new()));
         let large = found.into_iter().filter(|file| file.allocated >= MIN_RECLAIMABLE_BYTES);
         let paths: Vec<PathBuf> = large.map(|file| file.dir.join(file.name)).collect();
         assert_eq!(paths, [dump, log]);

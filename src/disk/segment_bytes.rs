@@ -15,9 +15,9 @@ use super::rate_limit::ReadRateLimiter;
 use super::storage::ReadAt;
 
 /// The default window size in bytes: large enough to amortize the system call, small enough for the L2 cache.
-pub(crate) const WINDOW: usize = 256 << 10;
-/// How many bytes are dropped from the page cache at once.
-const DROP_STEP: u64 = 8 << 20;
+pub(crate) const WINDOW_BYTES: usize = 256 << 10;
+/// The page cache is inspected and evicted in chunks of this many bytes.
+const CACHE_CHUNK: u64 = 8 << 20;
 
 /// The page size that the buffer is aligned to, in bytes.
 const PAGE: usize = 4096;
@@ -30,13 +30,13 @@ const PAGE: usize = 4096;
 pub struct WindowBuffer(Option<MmapMut>);
 
 thread_local! {
-    /// The mapping of this thread's last buffer. Making one for each partition stalls all other threads twice.
+    /// This thread's last buffer. Mapping and unmapping a new one for each partition would stall all other threads.
     static SPARE: Cell<Option<MmapMut>> = const { Cell::new(None) };
 }
 
 impl Drop for WindowBuffer {
     fn drop(&mut self) {
-        if let Some(map) = self.0.take().filter(|map| map.len() == WINDOW + PAGE) {
+        if let Some(map) = self.0.take().filter(|map| map.len() == WINDOW_BYTES + PAGE) {
             // This fails only while the thread ends.
             let _ = SPARE.try_with(|spare| spare.set(Some(map)));
         }
@@ -69,13 +69,13 @@ pub struct ReadOptions<'a> {
 impl ReadOptions<'static> {
     /// Returns the options of a read that has no rate limit and shows no progress of its own.
     pub(crate) fn unlimited(keeps_cache: bool) -> Self {
-        static PACE: LazyLock<ReadRateLimiter> = LazyLock::new(ReadRateLimiter::unlimited);
-        static UNREAD_COUNTER: AtomicU64 = AtomicU64::new(0);
-        Self { pace: &PACE, keeps_cache, counter: &UNREAD_COUNTER }
+        static NO_LIMIT: LazyLock<ReadRateLimiter> = LazyLock::new(ReadRateLimiter::unlimited);
+        static UNUSED_COUNTER: AtomicU64 = AtomicU64::new(0);
+        Self { pace: &NO_LIMIT, keeps_cache, counter: &UNUSED_COUNTER }
     }
 }
 
-/// A windowed reader of one file.
+/// Reads one file from front to back, and hands out its bytes one window at a time.
 pub struct SegmentBytes<'a> {
     file: Box<dyn ReadAt>,
     path: &'a Path,
@@ -86,13 +86,12 @@ pub struct SegmentBytes<'a> {
     start: u64,
     filled: usize,
     /// The size of the next window, unless the caller needs more.
-    window: usize,
+    next_window_len: usize,
     shrank: bool,
     options: ReadOptions<'a>,
-    /// For each `DROP_STEP` of the file, whether it was cached before the first read. Empty unless `keeps_cache` is
-    /// set.
+    /// For each chunk of the file, whether it was cached before the first read. It is empty without `keeps_cache`.
     was_cached: Vec<bool>,
-    dropped: u64,
+    evicted_up_to: u64,
 }
 
 impl<'a> SegmentBytes<'a> {
@@ -104,10 +103,10 @@ impl<'a> SegmentBytes<'a> {
         buffer: &'a mut WindowBuffer,
         options: ReadOptions<'a>,
     ) -> Self {
-        if len > WINDOW as u64 {
+        if len > WINDOW_BYTES as u64 {
             file.advise_sequential();
         }
-        let was_cached = if options.keeps_cache { steps_cached(file.as_ref(), len) } else { Vec::new() };
+        let was_cached = if options.keeps_cache { cached_chunks(file.as_ref(), len) } else { Vec::new() };
         Self {
             file,
             path,
@@ -115,19 +114,19 @@ impl<'a> SegmentBytes<'a> {
             buffer,
             start: 0,
             filled: 0,
-            window: WINDOW,
+            next_window_len: WINDOW_BYTES,
             shrank: false,
             options,
             was_cached,
-            dropped: 0,
+            evicted_up_to: 0,
         }
     }
 
-    /// Starts with a window of one page and doubles it up to [`WINDOW`]. This suits callers that need only a header or
-    /// two from each of thousands of files.
+    /// Starts with a window of one page and doubles it up to [`WINDOW_BYTES`]. This suits callers that need only a
+    /// header or two from each of thousands of files.
     #[must_use]
-    pub(crate) fn growing(mut self) -> Self {
-        self.window = PAGE;
+    pub(crate) fn with_growing_window(mut self) -> Self {
+        self.next_window_len = PAGE;
         self
     }
 
@@ -135,21 +134,23 @@ impl<'a> SegmentBytes<'a> {
     ///
     /// A read error gives the position of the first unreadable byte.
     pub fn window(&mut self, position: u64, needed: usize) -> Result<&[u8], DiskError> {
-        self.keep_from(position);
+        self.discard_before(position);
         let rest = usize::try_from(self.len.saturating_sub(position)).unwrap_or(usize::MAX);
-        let wanted = needed.min(rest);
-        if self.filled < wanted || self.filled == 0 {
-            self.fill(wanted.max(self.window).min(rest), wanted)?;
-            self.window = WINDOW.min(self.window * 2);
+        let min_len = needed.min(rest);
+        if self.filled < min_len || self.filled == 0 {
+            self.fill(min_len.max(self.next_window_len).min(rest), min_len)?;
+            self.next_window_len = WINDOW_BYTES.min(self.next_window_len * 2);
         }
-        let place = self.buffer_start();
-        Ok(self.buffer.bytes().get(place..place + self.filled).unwrap_or_default())
+        let first = self.buffer_start();
+        Ok(self.buffer.bytes().get(first..first + self.filled).unwrap_or_default())
     }
 
     /// Prepares for another pass from the start of the file, after which the page cache is restored too.
     pub(crate) fn rewind(&mut self) {
         self.evict_before(self.start + self.filled as u64);
-        (self.start, self.filled, self.dropped) = (0, 0, 0);
+        self.start = 0;
+        self.filled = 0;
+        self.evicted_up_to = 0;
     }
 
     /// Returns the end of the hole at `position`, or `position` if no hole is known there.
@@ -171,16 +172,16 @@ impl<'a> SegmentBytes<'a> {
 
     /// Moves the buffered bytes from `position` to the start of the buffer, or discards everything if `position` is not
     /// buffered.
-    fn keep_from(&mut self, position: u64) {
+    fn discard_before(&mut self, position: u64) {
         let skip = position.checked_sub(self.start).and_then(|skip| usize::try_from(skip).ok());
-        let place = self.buffer_start();
+        let first = self.buffer_start();
         self.start = position;
         match skip.filter(|skip| *skip < self.filled) {
             Some(skip) => {
-                let kept = place + skip..place + self.filled;
+                let kept = first + skip..first + self.filled;
                 self.filled -= skip;
-                let place = self.buffer_start();
-                self.buffer.bytes_mut().copy_within(kept, place);
+                let first = self.buffer_start();
+                self.buffer.bytes_mut().copy_within(kept, first);
             }
             None => self.filled = 0,
         }
@@ -194,9 +195,9 @@ impl<'a> SegmentBytes<'a> {
     /// Makes the buffer hold `size` bytes, keeping its valid bytes. Shrinks a buffer that one large batch has enlarged.
     fn reserve(&mut self, size: usize) -> io::Result<()> {
         // Untouched pages cost nothing, so even a small read maps a whole window.
-        let needed = size.max(WINDOW) + PAGE;
+        let needed = size.max(WINDOW_BYTES) + PAGE;
         let capacity = self.buffer.bytes().len();
-        if capacity < needed || (capacity > 4 * WINDOW && size <= WINDOW) {
+        if capacity < needed || (capacity > 4 * WINDOW_BYTES && size <= WINDOW_BYTES) {
             let valid = self.buffer_start()..self.buffer_start() + self.filled;
             let spare = SPARE.take().filter(|map| map.len() == needed);
             let mut map = spare.map_or_else(|| MmapMut::map_anon(needed), Ok)?;
@@ -208,12 +209,13 @@ impl<'a> SegmentBytes<'a> {
         Ok(())
     }
 
-    fn fill(&mut self, size: usize, wanted: usize) -> Result<(), DiskError> {
+    /// Reads until the buffer has `size` valid bytes. A read error counts only if it comes before `min_len` of them.
+    fn fill(&mut self, size: usize, min_len: usize) -> Result<(), DiskError> {
         self.reserve(size).map_err(|error| DiskError::new(DiskAction::Read, self.path, error))?;
-        let place = self.buffer_start();
+        let first = self.buffer_start();
         while self.filled < size {
             let at = self.start + self.filled as u64;
-            let space = self.buffer.bytes_mut().get_mut(place + self.filled..place + size).unwrap_or_default();
+            let space = self.buffer.bytes_mut().get_mut(first + self.filled..first + size).unwrap_or_default();
             self.options.pace.acquire(space.len() as u64);
             match self.file.read_at(space, at) {
                 Ok(0) => {
@@ -225,23 +227,23 @@ impl<'a> SegmentBytes<'a> {
                     self.options.counter.fetch_add(read as u64, Ordering::Relaxed);
                 }
                 // The needed bytes were read, and the caller may never reach the unreadable ones.
-                Err(_) if self.filled >= wanted && self.filled > 0 => break,
+                Err(_) if self.filled >= min_len && self.filled > 0 => break,
                 Err(error) => return Err(DiskError::new(DiskAction::Read, self.path, error).at(at)),
             }
         }
-        // Only whole steps are evicted while the reader is still in the file.
-        self.evict_before(self.start - self.start % DROP_STEP);
+        // Only whole chunks are evicted while the reader is still in the file.
+        self.evict_before(self.start - self.start % CACHE_CHUNK);
         Ok(())
     }
 
-    /// Evicts the steps before `position` from the page cache, unless they were cached before the first read.
+    /// Evicts the chunks before `position` from the page cache, unless they were cached before the first read.
     fn evict_before(&mut self, position: u64) {
-        while self.dropped < position {
-            let step = usize::try_from(self.dropped / DROP_STEP).unwrap_or(usize::MAX);
-            if self.was_cached.get(step) == Some(&false) {
-                self.file.drop_cached(self.dropped, DROP_STEP);
+        while self.evicted_up_to < position {
+            let chunk = usize::try_from(self.evicted_up_to / CACHE_CHUNK).unwrap_or(usize::MAX);
+            if self.was_cached.get(chunk) == Some(&false) {
+                self.file.drop_cached(self.evicted_up_to, CACHE_CHUNK);
             }
-            self.dropped += DROP_STEP;
+            self.evicted_up_to += CACHE_CHUNK;
         }
     }
 }
@@ -252,11 +254,10 @@ impl Drop for SegmentBytes<'_> {
     }
 }
 
-/// Returns for each step whether it is cached. This must run before the first read, or readahead would make steps look
-/// cached.
-fn steps_cached(file: &dyn ReadAt, len: u64) -> Vec<bool> {
-    (0..len.div_ceil(DROP_STEP))
-        .map(|step| file.is_cached(step * DROP_STEP, DROP_STEP))
+/// Returns for each chunk whether it is cached. Call it before the first read, whose readahead fills the cache.
+fn cached_chunks(file: &dyn ReadAt, len: u64) -> Vec<bool> {
+    (0..len.div_ceil(CACHE_CHUNK))
+        .map(|chunk| file.is_cached(chunk * CACHE_CHUNK, CACHE_CHUNK))
         // If the kernel cannot report it, evict nothing: the broker may need those pages.
         .map(|cached| cached.unwrap_or(true))
         .collect()
@@ -297,7 +298,7 @@ mod tests {
         }
 
         fn is_cached(&self, position: u64, _len: u64) -> Option<bool> {
-            Some(position == DROP_STEP)
+            Some(position == CACHE_CHUNK)
         }
 
         fn drop_cached(&self, position: u64, _len: u64) {
@@ -320,13 +321,13 @@ mod tests {
 
     #[test]
     fn growing_windows_begin_with_a_page_and_keep_what_was_not_used() {
-        let len = 4 * WINDOW as u64;
+        let len = 4 * WINDOW_BYTES as u64;
         let counter = AtomicU64::new(0);
         let pace = ReadRateLimiter::unlimited();
         let manner = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
         let file = Box::new(fake(len, None));
         let mut buffer = WindowBuffer::default();
-        let mut bytes = SegmentBytes::new(file, Path::new("f"), len, &mut buffer, manner).growing();
+        let mut bytes = SegmentBytes::new(file, Path::new("f"), len, &mut buffer, manner).with_growing_window();
         let mut position = 7;
         for kib in [4, 8, 16, 32, 64, 128, 256, 256] {
             let window = bytes.window(position, 61).unwrap();
@@ -337,12 +338,12 @@ mod tests {
 
     #[test]
     fn windows_carry_their_tail_and_grow_to_what_is_needed() {
-        let len = 3 * WINDOW as u64 + 7;
+        let len = 3 * WINDOW_BYTES as u64 + 7;
         with(fake(len, None), len, |bytes| {
-            assert_eq!(bytes.window(0, 1).unwrap().len(), WINDOW);
-            let position = WINDOW as u64 - 10;
-            let window = bytes.window(position, 2 * WINDOW).unwrap();
-            assert_eq!(window.len(), 2 * WINDOW);
+            assert_eq!(bytes.window(0, 1).unwrap().len(), WINDOW_BYTES);
+            let position = WINDOW_BYTES as u64 - 10;
+            let window = bytes.window(position, 2 * WINDOW_BYTES).unwrap();
+            assert_eq!(window.len(), 2 * WINDOW_BYTES);
             assert!(window.iter().enumerate().all(|(place, byte)| *byte == byte_at(position + place as u64)));
             let last = bytes.window(len - 5, 100).unwrap();
             assert_eq!(last.len(), 5);
@@ -352,17 +353,17 @@ mod tests {
 
     #[test]
     fn a_window_has_the_same_page_offset_as_in_the_file() {
-        let len = 12 * WINDOW as u64;
+        let len = 12 * WINDOW_BYTES as u64;
         with(fake(len, None), len, |bytes| {
             // The buffer is mapped, enlarged, and then shrunk with valid bytes in it.
-            for (position, needed) in [(7, 1), (PAGE - 1, 8 * WINDOW), (8 * WINDOW + 100, WINDOW)] {
+            for (position, needed) in [(7, 1), (PAGE - 1, 8 * WINDOW_BYTES), (8 * WINDOW_BYTES + 100, WINDOW_BYTES)] {
                 let window = bytes.window(position as u64, needed).unwrap();
                 assert_eq!(window.as_ptr().addr() % PAGE, position % PAGE);
                 assert!(window.len() >= needed);
                 let expected = (position as u64..).map(byte_at).take(window.len());
                 assert!(window.iter().copied().eq(expected));
             }
-            assert_eq!(bytes.buffer.bytes().len(), WINDOW + PAGE);
+            assert_eq!(bytes.buffer.bytes().len(), WINDOW_BYTES + PAGE);
         });
     }
 
@@ -385,7 +386,7 @@ mod tests {
 
     #[test]
     fn only_what_was_not_cached_before_is_dropped() {
-        let len = 3 * DROP_STEP;
+        let len = 3 * CACHE_CHUNK;
         let file = fake(len, None);
         let dropped = file.dropped;
         with(file, len, |bytes| {
@@ -394,6 +395,6 @@ mod tests {
                 position += bytes.window(position, 1).unwrap().len() as u64;
             }
         });
-        assert_eq!(*dropped.lock().unwrap(), [0, 2 * DROP_STEP]);
+        assert_eq!(*dropped.lock().unwrap(), [0, 2 * CACHE_CHUNK]);
     }
 }

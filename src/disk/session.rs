@@ -15,14 +15,13 @@ pub(crate) fn forbid_changes(why: &str) {
     let _ = FORBIDDEN.set(why.to_owned());
 }
 
-/// Returns the reason why changes are forbidden, if they are.
-pub(crate) fn changes_forbidden() -> Option<&'static str> {
+pub(crate) fn read_only_reason() -> Option<&'static str> {
     FORBIDDEN.get().map(String::as_str)
 }
 
 /// Refuses a change if all are forbidden.
 pub(super) fn check_writable(action: DiskAction, path: &Path) -> Result<(), DiskError> {
-    let Some(why) = changes_forbidden() else {
+    let Some(why) = read_only_reason() else {
         return Ok(());
     };
     Err(DiskError::new(action, path, io::Error::new(io::ErrorKind::ReadOnlyFilesystem, why)))
@@ -40,20 +39,22 @@ pub(crate) fn confined_to() -> Option<&'static Path> {
 
 /// What a call changes if the last name of its path is a symbolic link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Changed {
-    Name,
-    Target,
+pub(super) enum LinkEffect {
+    ChangesLink,
+    ChangesTarget,
 }
 
 /// Refuses a change outside the folder that this process is confined to.
-pub(super) fn check_confinement(path: &Path, changed: Changed) -> io::Result<()> {
+pub(super) fn check_confinement(path: &Path, changed: LinkEffect) -> io::Result<()> {
     confined_to().map_or(Ok(()), |folder| check_inside(folder, path, changed))
 }
 
-fn check_inside(folder: &Path, path: &Path, changed: Changed) -> io::Result<()> {
+fn check_inside(folder: &Path, path: &Path, changed: LinkEffect) -> io::Result<()> {
     let path = std::path::absolute(path)?;
     let real = match (path.parent(), path.file_name()) {
-        (Some(dir), Some(name)) if changed == Changed::Name || !path.is_symlink() => dir.canonicalize()?.join(name),
+        (Some(dir), Some(name)) if changed == LinkEffect::ChangesLink || !path.is_symlink() => {
+            dir.canonicalize()?.join(name)
+        }
         _ => path.canonicalize()?,
     };
     if real.starts_with(folder) {
@@ -88,7 +89,7 @@ mod tests {
             ("demo/..", [false, false]),
             ("demo-2", [false, false]),
         ] {
-            let allowed = [Changed::Name, Changed::Target]
+            let allowed = [LinkEffect::ChangesLink, LinkEffect::ChangesTarget]
                 .map(|changed| check_inside(&folder, &root.join(path), changed).is_ok());
             assert_eq!(allowed, expected, "{path}");
         }

@@ -5,6 +5,7 @@
 use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, Write as _};
+use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
@@ -12,7 +13,7 @@ use nix::fcntl::OFlag;
 use rustix::io::retry_on_intr;
 
 use super::error::{DiskAction, DiskError};
-use super::hang::{Care, guarded};
+use super::hang::{GuardLevel, run_guarded};
 use super::ownership::Ownership;
 use super::plain_file::PlainFile;
 use super::session::check_writable;
@@ -95,7 +96,6 @@ pub trait ReadAt: Send + Sync {
         self.file_len()
     }
 
-    /// Advises the kernel that the file will be read sequentially.
     fn advise_sequential(&self) {}
 
     /// Advises the kernel to read no more than is asked for.
@@ -121,13 +121,15 @@ pub trait ReadAt: Send + Sync {
     fn drop_cached(&self, _position: u64, _len: u64) {}
 }
 
-/// Every file operation that krescue performs in log dirs and in the quarantine.
+/// Every file operation that krescue performs in log dirs and in the quarantine, which keeps deleted data for undo.
 pub trait Storage: Send + Sync {
     /// Lists a directory, sorted by name, without entries that vanish during the listing.
     fn list(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
         Ok(self.list_sparing(dir, |_| false)?.0)
     }
-    /// Like [`Self::list`], but may return the subdirectories that match `spares` as unsorted names without metadata.
+    /// Like [`Self::list`], but may save the `stat` of each subdirectory whose name matches `spares`. Those names are
+    /// the second result, and are not sorted.
+    // To "save" or "spare" a `stat` is to skip that call. Such a subdirectory is missing from the first result.
     fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError>;
     /// Returns a file's metadata, following symlinks.
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError>;
@@ -160,18 +162,17 @@ pub trait Storage: Send + Sync {
     fn sync_volume(&self, path: &Path) -> Result<(), DiskError>;
 }
 
-/// The [`Storage`] that operates on the real file system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RealStorage;
 
 impl Storage for RealStorage {
     fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         let list = move |dir: &Path| listing::list(dir, spares);
-        guarded(Care::Failing, DiskAction::List, dir, list).map_err(DiskError::of(DiskAction::List, dir))?
+        run_guarded(GuardLevel::Failing, DiskAction::List, dir, list).map_err(DiskError::of(DiskAction::List, dir))?
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        let stat = guarded(Care::Remote, DiskAction::Stat, path, listing::stat);
+        let stat = run_guarded(GuardLevel::Remote, DiskAction::Stat, path, listing::stat);
         stat.flatten().map_err(DiskError::of(DiskAction::Stat, path))
     }
 
@@ -182,24 +183,26 @@ impl Storage for RealStorage {
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, path)?;
-        let mut file = files::create_for(path, owner).map_err(DiskError::of(DiskAction::Create, path))?;
+        let mut file = files::create_with_owner(path, owner).map_err(DiskError::of(DiskAction::Create, path))?;
         file.write_all(bytes).map_err(DiskError::of(DiskAction::Write, path))
     }
 
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
-        let target = files::create(to, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, to))?;
+        let target = files::create(to, files::PRIVATE_MODE).map_err(DiskError::of(DiskAction::Create, to))?;
         copy_piece(from, CopyRange { from: position, len, to: 0 }, &target, to)
     }
 
     fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
-        let target = files::edit(to).map_err(DiskError::of(DiskAction::Open, to))?;
+        let target = files::open_read_write(to).map_err(DiskError::of(DiskAction::Open, to))?;
         copy_piece(from, piece, &target, to)
     }
 
     fn set_owner(&self, path: &Path, owner: &Ownership) -> Result<(), DiskError> {
-        change(DiskAction::SetOwner, path, || owner.apply(&files::open_attributes(path, OFlag::O_NOFOLLOW)?))
+        change_if_writable(DiskAction::SetOwner, path, || {
+            owner.apply(&files::open_attributes(path, OFlag::O_NOFOLLOW)?)
+        })
     }
 
     fn set_mtime(&self, path: &Path, mtime_ns: i64) -> Result<(), DiskError> {
@@ -211,34 +214,34 @@ impl Storage for RealStorage {
             last_access: rustix::fs::Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_OMIT },
             last_modification: time,
         };
-        change(DiskAction::SetTime, path, || {
+        change_if_writable(DiskAction::SetTime, path, || {
             let file = files::open_attributes(path, OFlag::empty())?;
             Ok(retry_on_intr(|| rustix::fs::futimens(&file, &times))?)
         })
     }
 
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
-        change(DiskAction::SetLen, path, || files::edit(path)?.set_len(len))
+        change_if_writable(DiskAction::SetLen, path, || files::open_read_write(path)?.set_len(len))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        change(DiskAction::Rename, from, || files::rename(from, to))
+        change_if_writable(DiskAction::Rename, from, || files::rename(from, to))
     }
 
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        change(DiskAction::Link, from, || files::hard_link(from, to))
+        change_if_writable(DiskAction::Link, from, || files::hard_link(from, to))
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        change(DiskAction::Remove, path, || files::remove_file(path))
+        change_if_writable(DiskAction::Remove, path, || files::remove_file(path))
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        change(DiskAction::Remove, dir, || files::remove_dir(dir))
+        change_if_writable(DiskAction::Remove, dir, || files::remove_dir(dir))
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        change(DiskAction::Create, dir, || files::create_dir_all(dir, 0o700))
+        change_if_writable(DiskAction::Create, dir, || files::create_dir_all(dir, 0o700))
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
@@ -255,72 +258,86 @@ impl Storage for RealStorage {
     }
 }
 
-/// Makes a change, unless the session is read-only.
-fn change(action: DiskAction, path: &Path, call: impl FnOnce() -> io::Result<()>) -> Result<(), DiskError> {
+fn change_if_writable(action: DiskAction, path: &Path, call: impl FnOnce() -> io::Result<()>) -> Result<(), DiskError> {
     check_writable(action, path)?;
     call().map_err(DiskError::of(action, path))
 }
 
 /// Adds `bytes` to a new file that [`Storage::write_file`] has begun, for contents that are too large for memory.
 pub(crate) fn append_to_file(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    change(DiskAction::Write, path, || {
-        let file = files::edit(path)?;
+    change_if_writable(DiskAction::Write, path, || {
+        let file = files::open_read_write(path)?;
         let end = file.metadata()?.len();
         file.write_all_at(bytes, end)?;
-        super::page_cache::start_writeback(&file, end, bytes.len() as u64);
+        start_writeback(&file, end, bytes.len() as u64);
         Ok(())
     })
 }
 
+/// Starts writing a range of `file` to the disk, and returns at once. A later sync then has less to wait for.
+#[expect(unsafe_code, reason = "no crate in use wraps this system call")]
+fn start_writeback(file: &File, position: u64, len: u64) {
+    let (Ok(position), Ok(len)) = (position.try_into(), len.try_into()) else {
+        return;
+    };
+    let flags = nix::libc::SYNC_FILE_RANGE_WRITE;
+    // SAFETY: the call takes only numbers, and `file` keeps the descriptor open. The later sync reports any error.
+    let _ = unsafe { nix::libc::sync_file_range(file.as_raw_fd(), position, len, flags) };
+}
+
 thread_local! {
-    /// A new buffer for each piece would cost a page fault for every 4 KiB of it.
+    /// Each thread reuses one buffer for its copies. A new one would cost a page fault for every 4 KiB.
     static COPY_BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
 /// Copies a range of a regular file into an open file. A hole is skipped where the target has no old bytes.
 fn copy_piece(from: &Path, piece: CopyRange, target: &File, to: &Path) -> Result<(), DiskError> {
-    /// The disk starts writing after this many bytes, and at the end of a large piece.
-    const WRITEBACK_STEP: u64 = 16 << 20;
+    const MAX_READ_BYTES: u64 = 1 << 20;
+    /// Writeback starts each time this many bytes are copied, and at the end of a range of at least an eighth of that.
+    const WRITEBACK_BYTES: u64 = 16 << 20;
     let source = PlainFile::open(from).map_err(DiskError::of(DiskAction::Open, from))?;
     let mut bytes = COPY_BUFFER.take();
-    let mut done = 0;
-    let unwritable = |error| DiskError::new(DiskAction::Write, to, error);
-    let old_len = target.metadata().map_err(unwritable)?.len();
+    let mut copied = 0;
+    let write_error = |error| DiskError::new(DiskAction::Write, to, error);
+    let old_target_len = target.metadata().map_err(write_error)?.len();
+    // The source is known to have no hole up to this position.
     let mut data_end = 0;
-    while done < piece.len {
-        let at = piece.from.saturating_add(done);
-        let failed = |error| DiskError::new(DiskAction::Read, from, error).at(at);
-        let mut window = (piece.len - done).min(1 << 20);
-        if piece.to.saturating_add(done) >= old_len {
-            if at >= data_end {
-                let end = source.opened_len().map_err(failed)?;
-                let data = source.next_data(at).map_err(failed)?.unwrap_or(end);
-                if data > at {
-                    done = piece.len.min(done + (data - at));
-                    target.set_len(piece.to.saturating_add(done)).map_err(unwritable)?;
+    while copied < piece.len {
+        let read_at = piece.from.saturating_add(copied);
+        let write_at = piece.to.saturating_add(copied);
+        let read_error = |error| DiskError::new(DiskAction::Read, from, error).at(read_at);
+        let mut read_len = (piece.len - copied).min(MAX_READ_BYTES);
+        let may_skip_holes = write_at >= old_target_len;
+        if may_skip_holes {
+            if read_at >= data_end {
+                let source_len = source.opened_len().map_err(read_error)?;
+                let data_start = source.next_data(read_at).map_err(read_error)?.unwrap_or(source_len);
+                if data_start > read_at {
+                    copied = piece.len.min(copied + (data_start - read_at));
+                    target.set_len(piece.to.saturating_add(copied)).map_err(write_error)?;
                     continue;
                 }
-                data_end = source.data_end(at).map_err(failed)?;
+                data_end = source.data_end(read_at).map_err(read_error)?;
             }
-            window = window.min(data_end.saturating_sub(at));
+            read_len = read_len.min(data_end.saturating_sub(read_at));
         }
-        bytes.resize(usize::try_from(window).unwrap_or(0), 0);
-        bytes = source.read_owned(bytes, at).map_err(failed)?;
+        bytes.resize(usize::try_from(read_len).unwrap_or(0), 0);
+        bytes = source.read_owned(bytes, read_at).map_err(read_error)?;
         if bytes.is_empty() {
-            return Err(failed(io::ErrorKind::UnexpectedEof.into()));
+            return Err(read_error(io::ErrorKind::UnexpectedEof.into()));
         }
-        let at = piece.to.saturating_add(done);
-        target.write_all_at(&bytes, at).map_err(|error| unwritable(error).at(at))?;
-        done += bytes.len() as u64;
-        if done.is_multiple_of(WRITEBACK_STEP) || done == piece.len && done >= WRITEBACK_STEP / 8 {
-            super::page_cache::start_writeback(target, piece.to, done);
+        target.write_all_at(&bytes, write_at).map_err(|error| write_error(error).at(write_at))?;
+        copied += bytes.len() as u64;
+        let ends_large_piece = copied == piece.len && copied >= WRITEBACK_BYTES / 8;
+        if copied.is_multiple_of(WRITEBACK_BYTES) || ends_large_piece {
+            start_writeback(target, piece.to, copied);
         }
     }
     COPY_BUFFER.set(bytes);
     Ok(())
 }
 
-/// Another way to read a storage. Each view is a [`Storage`] that refuses every change.
+/// A layer over a storage that answers some reads itself, such as a cache. It is a read-only [`Storage`].
 pub(crate) trait DiskView: Send + Sync {
     /// Returns the storage that answers whatever the view does not.
     fn base(&self) -> &dyn Storage;
@@ -343,7 +360,7 @@ pub(crate) trait DiskView: Send + Sync {
     }
 }
 
-fn read_only(path: &Path) -> Result<(), DiskError> {
+fn refuse_change(path: &Path) -> Result<(), DiskError> {
     let error = io::ErrorKind::ReadOnlyFilesystem.into();
     Err(DiskError::new(DiskAction::Write, path, error))
 }
@@ -366,59 +383,59 @@ impl<V: DiskView> Storage for V {
     }
 
     fn write_file(&self, path: &Path, _: &[u8], _: &Ownership) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn copy_range(&self, _: &Path, _: u64, _: u64, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn copy_into(&self, _: &Path, _: CopyRange, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn set_owner(&self, path: &Path, _: &Ownership) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn set_mtime(&self, path: &Path, _: i64) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn set_len(&self, path: &Path, _: u64) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn rename(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn link(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 
     fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
+        refuse_change(path)
     }
 }
 

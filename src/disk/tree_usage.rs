@@ -8,7 +8,6 @@ use std::path::Path;
 /// The maximum number of entries visited, because such a tree can be of any size.
 const MAX_ENTRIES: u64 = 1_000_000;
 
-/// The disk usage of everything below a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct TreeUsage {
     /// The number of entries that are not directories.
@@ -23,18 +22,18 @@ pub(crate) struct TreeUsage {
 
 /// Sums everything below `path` on the same device. Symlinks are not followed, and hard links count once.
 pub(crate) fn tree_usage(path: &Path) -> TreeUsage {
-    let mut linked = BTreeSet::new();
-    TreeUsage::of(path, |file| linked.insert(file.ino()).then_some(1))
+    let mut counted_inodes = BTreeSet::new();
+    TreeUsage::measure(path, |file| counted_inodes.insert(file.ino()).then_some(1))
 }
 
 impl TreeUsage {
     /// Works like [`tree_usage`], but divides a file among its hard links, so that several trees add up to their space.
-    pub(crate) fn with_shares(path: &Path) -> Self {
-        Self::of(path, |file| Some(file.nlink()))
+    pub(crate) fn splitting_hard_links(path: &Path) -> Self {
+        Self::measure(path, |file| Some(file.nlink()))
     }
 
     /// For a file with several links, `divisor` returns what its size is divided by, or `None` to leave it out.
-    fn of(path: &Path, mut divisor: impl FnMut(&Metadata) -> Option<u64>) -> Self {
+    fn measure(path: &Path, mut divisor: impl FnMut(&Metadata) -> Option<u64>) -> Self {
         let mut usage = Self::default();
         let Ok(top) = std::fs::symlink_metadata(path) else {
             usage.is_partial = true;
@@ -95,7 +94,7 @@ mod tests {
         std::os::unix::fs::symlink(dir.path(), root.join("link")).unwrap();
         let usage = tree_usage(&root);
         assert_eq!(usage.files, 2);
-        assert_eq!(["below", "two"].map(|name| TreeUsage::with_shares(&root.join(name)).len), [2500; 2]);
+        assert_eq!(["below", "two"].map(|name| TreeUsage::splitting_hard_links(&root.join(name)).len), [2500; 2]);
         assert!((8192..40960).contains(&usage.allocated));
         assert!(!usage.is_partial);
         assert!(tree_usage(&dir.path().join("none")).is_partial);

@@ -1,6 +1,6 @@
 //! Proves that a file has not changed since it was read, so that the saved result of a scan can be used again.
 //!
-//! While a local file system stays mounted, the kernel sets a file's change time on every write, and no user can set it back.
+//! While a local file system stays mounted, each write sets a file's change time, and no user can set that back.
 
 use std::fs::{File, read_to_string};
 use std::io;
@@ -32,15 +32,15 @@ pub(crate) struct FileVersion {
 
 impl FileVersion {
     pub(crate) fn of(path: &Path) -> Option<Self> {
-        RealStorage.stat(path).ok().as_ref().map(Self::in_stat)
+        RealStorage.stat(path).ok().as_ref().map(Self::from_stat)
     }
 
-    pub(crate) fn of_open(file: &File) -> Option<Self> {
+    pub(crate) fn of_open_file(file: &File) -> Option<Self> {
         let stat = rustix::fs::fstat(file).ok()?;
-        Some(Self::in_stat(&super::listing::file_stat(&stat)))
+        Some(Self::from_stat(&super::listing::file_stat(&stat)))
     }
 
-    fn in_stat(stat: &FileStat) -> Self {
+    fn from_stat(stat: &FileStat) -> Self {
         Self {
             device: stat.device,
             inode: stat.inode,
@@ -53,12 +53,12 @@ impl FileVersion {
     /// Sleeps until the clock has passed the file's change time by one tick, and returns this version. A write within
     /// the same tick would keep the change time, and go unnoticed. Returns `None` if the change time is in the future.
     #[expect(clippy::disallowed_methods, reason = "the kernel stamps files with the real clock")]
-    pub(crate) fn settled(self) -> Option<Self> {
+    pub(crate) fn after_clock_tick(self) -> Option<Self> {
         let changed = Duration::from_nanos(u64::try_from(self.changed_ns).ok()?);
         let age = SystemTime::now().duration_since(UNIX_EPOCH + changed).ok()?;
         // ext4 with small inodes keeps only whole seconds.
-        let step = CLOCK_TICK + Duration::from_secs(u64::from(changed.subsec_nanos() == 0));
-        std::thread::sleep(step.saturating_sub(age));
+        let resolution = CLOCK_TICK + Duration::from_secs(u64::from(changed.subsec_nanos() == 0));
+        std::thread::sleep(resolution.saturating_sub(age));
         Some(self)
     }
 }
@@ -81,10 +81,11 @@ impl IdentifiedFile {
             .ok()
             .filter(|stat| stat.stx_mask & StatxFlags::BTIME.bits() != 0)
             .map(|stat| (stat.stx_btime.tv_sec, stat.stx_btime.tv_nsec));
-        let marks = (generation(&plain.file), birth);
+        let generation_and_birth = (generation(&plain.file), birth);
+        let is_distinct = generation_and_birth != (None, None);
         Ok(Self {
-            identity: (marks != (None, None)).then(|| format!("{} {marks:?}", stat.inode)),
-            version: FileVersion::in_stat(&stat),
+            identity: is_distinct.then(|| format!("{} {generation_and_birth:?}", stat.inode)),
+            version: FileVersion::from_stat(&stat),
             owner: stat.uid,
             file: Box::new(plain),
         })
@@ -94,7 +95,7 @@ impl IdentifiedFile {
 #[expect(unsafe_code, reason = "no crate in use wraps this ioctl")]
 fn generation(file: &File) -> Option<nix::libc::c_long> {
     let mut generation: nix::libc::c_long = 0;
-    // SAFETY: the call writes at most one `long` to `generation`, which outlives it, and `file` keeps the descriptor open.
+    // SAFETY: the call writes at most one `long` to `generation`, which outlives it. `file` keeps the descriptor open.
     let answer = unsafe { nix::libc::ioctl(file.as_raw_fd(), nix::libc::FS_IOC_GETVERSION, &raw mut generation) };
     (answer == 0).then_some(generation)
 }
@@ -116,7 +117,7 @@ pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
     Some(format!("{} {mount}", boot.trim()))
 }
 
-/// Returns words that change only if the volume of `dir` has lost its page cache: the boot id, and the mount if it is known.
+/// Returns a text that changes only if the volume of `dir` has lost its page cache: the boot id, and any known mount.
 pub(crate) fn cache_identity(dir: &Path) -> String {
     let boot = read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let mount = Volume::of(dir).ok().and_then(|volume| sysfs_id(&volume.fs_type, &volume));
@@ -134,7 +135,7 @@ fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
 }
 
 fn mount_id(dir: &Path) -> Option<String> {
-    let wanted = StatxFlags::from_bits_retain(STATX_MNT_ID_UNIQUE);
-    let stat = statx(CWD, dir, AtFlags::empty(), wanted).ok()?;
+    let fields = StatxFlags::from_bits_retain(STATX_MNT_ID_UNIQUE);
+    let stat = statx(CWD, dir, AtFlags::empty(), fields).ok()?;
     (stat.stx_mask & STATX_MNT_ID_UNIQUE != 0).then(|| format!("mount {}", stat.stx_mnt_id))
 }

@@ -27,7 +27,7 @@ pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), DiskError> {
             dirs.push((path, entry.header().clone()));
             continue;
         }
-        let mut file = files::create(&path, files::SHARED).map_err(DiskError::of(DiskAction::Create, &path))?;
+        let mut file = files::create(&path, files::SHARED_MODE).map_err(DiskError::of(DiskAction::Create, &path))?;
         let written = file.set_len(entry.size()).and_then(|()| copy_without_holes(&mut entry, &mut file));
         written.map_err(DiskError::of(DiskAction::Write, &path))?;
         set_attributes(&path, entry.header())?;

@@ -27,10 +27,10 @@ impl User {
     }
 
     /// Returns the owner of a file. A user without an account, such as a container's, gets only the file's group.
-    pub(crate) fn owner(uid: u32, gid: u32) -> Arc<Self> {
-        static KNOWN: Mutex<BTreeMap<(u32, u32), Arc<User>>> = Mutex::new(BTreeMap::new());
-        let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(known.entry((uid, gid)).or_insert_with(|| {
+    pub(crate) fn of_file_owner(uid: u32, gid: u32) -> Arc<Self> {
+        static CACHE: Mutex<BTreeMap<(u32, u32), Arc<User>>> = Mutex::new(BTreeMap::new());
+        let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(cache.entry((uid, gid)).or_insert_with(|| {
             Arc::new(Self::account(uid).unwrap_or(Self {
                 uid,
                 // `chown USER` leaves root's group on a file, and does not make the user a member.
@@ -47,13 +47,14 @@ impl User {
     }
 
     /// Runs `call` with this user's rights. It fails if the process cannot give up its own.
-    pub(super) fn run<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    pub(super) fn with_rights<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
         let uid = Uid::from_raw(self.uid);
         let gid = Gid::from_raw(self.gid);
-        let groups = getgroups()?.into_iter().map(Gid::as_raw).collect();
+        let old_groups = getgroups()?.into_iter().map(Gid::as_raw).collect();
         set_thread_groups(&self.groups)?;
-        let _restore = Restore(Self { gid: setfsgid(gid).as_raw(), uid: setfsuid(uid).as_raw(), groups });
-        // These calls report no error. Each returns the previous id.
+        let old_ids = Self { gid: setfsgid(gid).as_raw(), uid: setfsuid(uid).as_raw(), groups: old_groups };
+        let _restore = RestoreIds(old_ids);
+        // These calls report no error and return the previous id, so only a second call shows that the first worked.
         if setfsuid(uid) != uid || setfsgid(gid) != gid {
             return Err(Errno::EPERM.into());
         }
@@ -62,9 +63,9 @@ impl User {
 }
 
 /// Gives the thread these ids back when it is dropped.
-struct Restore(User);
+struct RestoreIds(User);
 
-impl Drop for Restore {
+impl Drop for RestoreIds {
     fn drop(&mut self) {
         setfsuid(Uid::from_raw(self.0.uid));
         setfsgid(Gid::from_raw(self.0.gid));
@@ -79,12 +80,12 @@ fn set_thread_groups(groups: &[u32]) -> nix::Result<()> {
     Errno::result(unsafe { libc::syscall(libc::SYS_setgroups, groups.len(), groups.as_ptr()) }).map(drop)
 }
 
-/// Checks whether `uid` is a user other than root. In a user namespace, the host's root shows as an id without a user.
+/// Checks whether `uid` is a user other than root. In a user namespace, the host's root shows as an unmapped id.
 pub(super) fn is_unprivileged(uid: u32) -> bool {
-    static MAP: LazyLock<Option<String>> = LazyLock::new(|| std::fs::read_to_string("/proc/self/uid_map").ok());
-    let maps = |line: &str| {
+    static UID_MAP: LazyLock<Option<String>> = LazyLock::new(|| std::fs::read_to_string("/proc/self/uid_map").ok());
+    let contains_uid = |line: &str| {
         let numbers: Vec<u64> = line.split_whitespace().flat_map(str::parse).collect();
         matches!(numbers[..], [first, _, count] if (first..first + count).contains(&uid.into()))
     };
-    uid != 0 && MAP.as_ref().is_none_or(|map| map.lines().any(maps))
+    uid != 0 && UID_MAP.as_ref().is_none_or(|map| map.lines().any(contains_uid))
 }

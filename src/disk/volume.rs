@@ -1,11 +1,11 @@
 //! Identifies the volume of a log dir, and reads its properties, its size and its free space.
 //!
-//! The subvolumes of btrfs share their free space, and so do the datasets of a ZFS pool. [`pool_of`] finds them.
+//! The subvolumes of btrfs share their free space, and so do the datasets of a ZFS pool. [`pool_id_of`] finds them.
 //!
 //! The volumes of a demo are plain directories with a stated capacity, because a mount needs privileges.
 //!
-//! `statvfs` leaves out the journal and the inode tables of ext2, ext3 and ext4, so [`ext_bytes`] reads their size from
-//! the superblock. It starts at byte 1024 of the device, and is little-endian:
+//! `statvfs` leaves out the journal and the inode tables of ext2, ext3 and ext4, so [`ext_file_system_bytes`] reads
+//! their size from the superblock. It starts at byte 1024 of the device, and is little-endian:
 //!
 //! ```text
 //! 0x004 u32 blocks, low half
@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use super::error::{DiskAction, DiskError};
-use super::hang::{Care, guarded};
+use super::hang::{GuardLevel, run_guarded};
 use super::mounts::{Mount, missing_mount, mount_of, read_mounts};
 use super::tree_usage::tree_usage;
 use crate::format::cursor::little_endian;
@@ -29,7 +29,7 @@ use crate::format::cursor::little_endian;
 const BTRFS_MAGIC: u32 = 0x9123_683E;
 const ZFS_MAGIC: u32 = 0x2FC1_2FC1;
 /// The free space of a pool may change by this many bytes between two readings.
-const POOL_DRIFT: u64 = 16 << 20;
+const POOL_DRIFT_BYTES: u64 = 16 << 20;
 
 pub(super) const SIMULATED_FS_TYPE: &str = "simulated";
 const SIMULATED_BLOCK: u64 = 4096;
@@ -59,54 +59,54 @@ pub struct Volume {
 
 impl Volume {
     pub fn of(dir: &Path) -> Result<Self, DiskError> {
-        let call = guarded(Care::Remote, DiskAction::Stat, dir, Self::of_here);
+        let call = run_guarded(GuardLevel::Remote, DiskAction::Stat, dir, Self::read_unguarded);
         call.map_err(DiskError::of(DiskAction::Stat, dir))?
     }
 
-    fn of_here(dir: &Path) -> Result<Self, DiskError> {
-        if let Some(simulated) = SimulatedVolume::of(dir) {
+    fn read_unguarded(dir: &Path) -> Result<Self, DiskError> {
+        if let Some(simulated) = SimulatedVolume::containing(dir) {
             return Ok(simulated.volume());
         }
         let real = std::fs::canonicalize(dir).map_err(DiskError::of(DiskAction::Stat, dir))?;
         let device = std::fs::metadata(&real).map_err(DiskError::of(DiskAction::Stat, dir))?.dev();
         let mounts = read_mounts();
         let mount = mount_of(&mounts, &real);
-        let numbers = mount.map_or_else(|| device_numbers(device), |mount| mount.device.clone());
+        let major_minor = mount.map_or_else(|| major_minor_of(device), |mount| mount.device.clone());
         let source = mount.map_or("?", |mount| &mount.source).to_owned();
         Ok(Self {
             device,
             mount_point: mount.map_or_else(|| real.clone(), |mount| mount.mount_point.clone()),
             fs_type: mount.map_or("?", |mount| &mount.fs_type).to_owned(),
             read_only: mount.is_some_and(|mount| mount.read_only),
-            rotational: rotational(&numbers).or_else(|| rotational_source(&source)),
+            rotational: is_device_rotational(&major_minor).or_else(|| is_source_rotational(&source)),
             options: mount.map_or_default(|mount| mount.options.clone()),
-            device_bytes: device_bytes(&numbers),
+            device_bytes: device_bytes(&major_minor),
             source,
         })
     }
 
     /// Returns the mount point that `/etc/fstab` lists for `dir` if nothing is mounted there.
     pub(crate) fn missing_mount(dir: &Path) -> Option<PathBuf> {
-        let real = std::fs::canonicalize(dir).ok().or_else(|| through_link(dir)).unwrap_or_else(|| dir.to_owned());
+        let real = std::fs::canonicalize(dir).ok().or_else(|| resolve_last_link(dir)).unwrap_or_else(|| dir.to_owned());
         let fstab = std::fs::read_to_string("/etc/fstab").unwrap_or_default();
         let mount_point = missing_mount(&fstab, &read_mounts(), &real)?;
-        SimulatedVolume::of(dir).is_none().then_some(mount_point)
+        SimulatedVolume::containing(dir).is_none().then_some(mount_point)
     }
 
     /// Returns a key that is equal for volumes that share free space, such as subvolumes of one device.
     pub fn identity(&self) -> String {
-        if self.source.starts_with("/dev/") { self.source.clone() } else { device_numbers(self.pool()) }
+        if self.source.starts_with("/dev/") { self.source.clone() } else { major_minor_of(self.pool_id()) }
     }
 
     /// Returns the error count that ext4 keeps for this device, or `None` for other file systems.
-    pub(crate) fn counted_errors(&self) -> Option<u64> {
+    pub(crate) fn ext4_error_count(&self) -> Option<u64> {
         ext4_counter(&self.device_name()?, "errors_count")
     }
 
     /// Returns the kernel's name of the block device (`sdb1`).
     pub fn device_name(&self) -> Option<String> {
-        let numbers = device_numbers(self.device);
-        let link = std::fs::canonicalize(Path::new("/sys/dev/block").join(numbers)).ok()?;
+        let major_minor = major_minor_of(self.device);
+        let link = std::fs::canonicalize(Path::new("/sys/dev/block").join(major_minor)).ok()?;
         Some(link.file_name()?.to_str()?.to_owned())
     }
 
@@ -135,12 +135,12 @@ impl Volume {
             return true;
         };
         // The fifth field is the mount point, and the one before it is the folder on the node.
-        let mut here = mounts.lines().filter(|line| line.split(' ').nth(4) == self.mount_point.to_str());
-        self.mount_point == Path::new("/") || here.any(|line| line.contains("/kubernetes.io~empty-dir/"))
+        let mut own_lines = mounts.lines().filter(|line| line.split(' ').nth(4) == self.mount_point.to_str());
+        self.mount_point == Path::new("/") || own_lines.any(|line| line.contains("/kubernetes.io~empty-dir/"))
     }
 
     /// Returns a number that is equal for all volumes that share their free space.
-    pub(crate) fn pool(&self) -> u64 {
+    pub(crate) fn pool_id(&self) -> u64 {
         match self.fs_type.as_str() {
             "btrfs" | "zfs" => pool_device(&self.mount_point).unwrap_or(self.device),
             _ => self.device,
@@ -148,7 +148,6 @@ impl Volume {
     }
 }
 
-/// The capacity and free space of a volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct VolumeSpace {
     /// The capacity in bytes.
@@ -156,13 +155,13 @@ pub(crate) struct VolumeSpace {
     /// Bytes that this process may still use.
     pub free: u64,
     /// The free bytes, including those reserved for root.
-    pub free_root: u64,
+    pub free_with_reserve: u64,
     /// Bytes that a process without privileges may still use.
     pub free_user: u64,
     /// The total number of inodes, or `None` if the file system allocates them on demand.
     pub inodes: Option<u64>,
     /// The block size in bytes.
-    pub block: u64,
+    pub block_bytes: u64,
     /// The number of free inodes, or `None` if the file system allocates them on demand.
     pub free_inodes: Option<u64>,
 }
@@ -170,28 +169,28 @@ pub(crate) struct VolumeSpace {
 impl VolumeSpace {
     /// Reads the capacity and free space of the volume that holds `path`.
     pub(crate) fn of(path: &Path) -> Result<Self, DiskError> {
-        let call = guarded(Care::Remote, DiskAction::Stat, path, Self::of_here);
+        let call = run_guarded(GuardLevel::Remote, DiskAction::Stat, path, Self::read_unguarded);
         call.map_err(DiskError::of(DiskAction::Stat, path))?
     }
 
-    fn of_here(path: &Path) -> Result<Self, DiskError> {
-        if let Some(simulated) = SimulatedVolume::of(path) {
+    fn read_unguarded(path: &Path) -> Result<Self, DiskError> {
+        if let Some(simulated) = SimulatedVolume::containing(path) {
             return Ok(simulated.space());
         }
         let stat = rustix::fs::statvfs(path).map_err(|error| DiskError::new(DiskAction::Stat, path, error.into()))?;
-        let block = stat.f_frsize.max(1);
+        let block_bytes = stat.f_frsize.max(1);
         let free_blocks = if rustix::process::geteuid().is_root() {
             free_for_root(path, stat.f_bfree, stat.f_bavail)
         } else {
             stat.f_bavail
         };
         Ok(Self {
-            total: stat.f_blocks.saturating_mul(block),
-            free: free_blocks.saturating_mul(block),
-            free_root: stat.f_bfree.saturating_mul(block),
-            free_user: stat.f_bavail.saturating_mul(block),
+            total: stat.f_blocks.saturating_mul(block_bytes),
+            free: free_blocks.saturating_mul(block_bytes),
+            free_with_reserve: stat.f_bfree.saturating_mul(block_bytes),
+            free_user: stat.f_bavail.saturating_mul(block_bytes),
             inodes: (stat.f_files > 0).then_some(stat.f_files),
-            block,
+            block_bytes,
             // File systems such as btrfs report 0 of 0 inodes.
             free_inodes: (stat.f_files > 0).then_some(stat.f_favail),
         })
@@ -199,29 +198,29 @@ impl VolumeSpace {
 
     /// Returns the bytes that root may still use on this volume, which holds `path`.
     pub(crate) fn usable_by_root(&self, path: &Path) -> u64 {
-        let blocks = |bytes: u64| bytes / self.block;
-        free_for_root(path, blocks(self.free_root), blocks(self.free_user)) * self.block
+        let blocks = |bytes: u64| bytes / self.block_bytes;
+        free_for_root(path, blocks(self.free_with_reserve), blocks(self.free_user)) * self.block_bytes
     }
 }
 
 /// Returns the blocks that root may use, given the free blocks and those that any user may use.
 ///
-/// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that no user can write to.
+/// ext4 counts the blocks that it keeps for its metadata as free, so a full one shows up to 16 MiB that nobody can use.
 fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
     let is_ext4 = rustix::fs::statfs(path).is_ok_and(|stat| u64::try_from(stat.f_type) == Ok(EXT_MAGIC));
     if !is_ext4 {
         return free;
     }
     let device = std::fs::metadata(path).map_or(0, |metadata| metadata.dev());
-    let reserve = ext4_reserve(Path::new("/sys"), &device_numbers(device));
+    let reserve = ext4_reserve(Path::new("/sys"), &major_minor_of(device));
     free.saturating_sub(reserve).max(available)
 }
 
-/// Reads the blocks that ext4 keeps for itself on a device. Without sysfs, it returns the most that ext4 keeps by default.
-fn ext4_reserve(sys: &Path, numbers: &str) -> u64 {
+/// Reads the blocks that ext4 keeps for itself on a device. Without sysfs, it returns the largest default.
+fn ext4_reserve(sys: &Path, major_minor: &str) -> u64 {
     const MAX_DEFAULT: u64 = 4096;
     let read = || {
-        let device = std::fs::read_link(sys.join("dev/block").join(numbers)).ok()?;
+        let device = std::fs::read_link(sys.join("dev/block").join(major_minor)).ok()?;
         read_number(&sys.join("fs/ext4").join(device.file_name()?).join("reserved_clusters"))
     };
     read().unwrap_or(MAX_DEFAULT)
@@ -236,19 +235,18 @@ fn read_number(path: &Path) -> Option<u64> {
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
 
-/// Reads the size of a block device, in bytes.
-fn device_bytes(numbers: &str) -> Option<u64> {
-    read_number(&Path::new("/sys/dev/block").join(numbers).join("size"))?.checked_mul(512)
+fn device_bytes(major_minor: &str) -> Option<u64> {
+    read_number(&Path::new("/sys/dev/block").join(major_minor).join("size"))?.checked_mul(512)
 }
 
-fn rotational(numbers: &str) -> Option<bool> {
-    is_rotational(&Path::new("/sys/dev/block").join(numbers))
+fn is_device_rotational(major_minor: &str) -> Option<bool> {
+    is_rotational(&Path::new("/sys/dev/block").join(major_minor))
 }
 
-/// Like `rotational`, but by device file, for file systems such as btrfs that report a virtual device number.
-fn rotational_source(source: &str) -> Option<bool> {
+/// Asks by the device file, for file systems such as btrfs that report a virtual device number.
+fn is_source_rotational(source: &str) -> Option<bool> {
     let metadata = std::fs::metadata(source).ok()?;
-    rotational(&device_numbers(metadata.rdev()))
+    is_device_rotational(&major_minor_of(metadata.rdev()))
 }
 
 /// Returns whether a sysfs device is rotational. A partition takes the value of its disk, and a stacked device is
@@ -258,10 +256,10 @@ fn is_rotational(device: &Path) -> Option<bool> {
     if is_virtual(&real) {
         return None;
     }
-    let below = std::fs::read_dir(real.join("slaves")).into_iter().flatten();
-    let below: Vec<Option<bool>> = below.filter_map(|entry| Some(is_rotational(&entry.ok()?.path()))).collect();
-    if !below.is_empty() {
-        return below.into_iter().flatten().reduce(|one, other| one | other);
+    let members = std::fs::read_dir(real.join("slaves")).into_iter().flatten();
+    let members: Vec<Option<bool>> = members.filter_map(|entry| Some(is_rotational(&entry.ok()?.path()))).collect();
+    if !members.is_empty() {
+        return members.into_iter().flatten().reduce(|one, other| one | other);
     }
     ["queue/rotational", "../queue/rotational"]
         .iter()
@@ -275,7 +273,7 @@ fn is_virtual(device: &Path) -> bool {
     device.iter().filter_map(|part| part.to_str()).any(|part| BUSES.iter().any(|bus| part.starts_with(bus)))
 }
 
-fn device_numbers(device: u64) -> String {
+fn major_minor_of(device: u64) -> String {
     format!("{}:{}", rustix::fs::major(device), rustix::fs::minor(device))
 }
 
@@ -292,25 +290,26 @@ pub(crate) fn is_on_parents_mount(dir: &Path) -> bool {
 }
 
 /// Resolves the last symbolic link in a path that does not exist, such as one into a volume that is not mounted.
-fn through_link(path: &Path) -> Option<PathBuf> {
+fn resolve_last_link(path: &Path) -> Option<PathBuf> {
     let resolve = |link: &Path| Some(link.parent()?.join(link.read_link().ok()?).join(path.strip_prefix(link).ok()?));
     path.ancestors().find_map(resolve)
 }
 
 /// Returns a number that is equal for all paths that share their free space.
-pub(crate) fn pool_of(path: &Path) -> Option<u64> {
-    if let Some(simulated) = SimulatedVolume::of(path) {
+pub(crate) fn pool_id_of(path: &Path) -> Option<u64> {
+    if let Some(simulated) = SimulatedVolume::containing(path) {
         return Some(simulated.device);
     }
     let device = std::fs::metadata(path).ok()?.dev();
     // Subvolumes and datasets have anonymous devices. Reading the mount table for others would be wasted.
     let is_pooled = rustix::fs::major(device) == 0
         && rustix::fs::statfs(path).is_ok_and(|stat| matches!(u32::try_from(stat.f_type), Ok(BTRFS_MAGIC | ZFS_MAGIC)));
-    let pool = is_pooled.then(|| pool_device(&path.canonicalize().ok()?));
-    Some(pool.flatten().unwrap_or(device))
+    let pool = if is_pooled { path.canonicalize().ok().and_then(|real| pool_device(&real)) } else { None };
+    Some(pool.unwrap_or(device))
 }
 
-/// The mount table has one device for all subvolumes of btrfs, although `stat` gives each its own.
+/// Returns the device that stands for the pool of `real`, a path without links. The mount table has one device for all
+/// subvolumes of btrfs, although `stat` gives each its own.
 fn pool_device(real: &Path) -> Option<u64> {
     let mounts = read_mounts();
     let mut mount = mount_of(&mounts, real)?;
@@ -324,11 +323,11 @@ fn pool_device(real: &Path) -> Option<u64> {
 
 /// Returns the first dataset of the same pool that has the same free space. A quota gives a dataset a space of its own.
 fn first_dataset<'a>(mounts: &'a [Mount], own: &Mount, free: impl Fn(&Mount) -> Option<u64>) -> Option<&'a Mount> {
-    let ours = free(own)?;
+    let own_free = free(own)?;
     mounts.iter().find(|mount| {
         mount.fs_type == own.fs_type
             && mount.source.split('/').next() == own.source.split('/').next()
-            && free(mount).is_some_and(|theirs| theirs.abs_diff(ours) <= POOL_DRIFT + ours / 100)
+            && free(mount).is_some_and(|other_free| other_free.abs_diff(own_free) <= POOL_DRIFT_BYTES + own_free / 100)
     })
 }
 
@@ -343,7 +342,7 @@ struct SimulatedVolume {
 }
 
 impl SimulatedVolume {
-    fn of(path: &Path) -> Option<&'static Self> {
+    fn containing(path: &Path) -> Option<&'static Self> {
         let volumes = SIMULATED_VOLUMES.get()?;
         let real = path.canonicalize().ok()?;
         volumes.iter().find(|volume| real.starts_with(&volume.dir)).filter(|volume| volume.capacity > 0)
@@ -363,17 +362,17 @@ impl SimulatedVolume {
     }
 
     fn space(&self) -> VolumeSpace {
-        let inner = SIMULATED_VOLUMES.get().into_iter().flatten().filter(|volume| volume.capacity > 0);
-        let inner = inner.filter(|volume| volume.dir != self.dir && volume.dir.starts_with(&self.dir));
-        let elsewhere: u64 = inner.map(|volume| tree_usage(&volume.dir).allocated).sum();
-        let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated.saturating_sub(elsewhere));
+        let nested = SIMULATED_VOLUMES.get().into_iter().flatten().filter(|volume| volume.capacity > 0);
+        let nested = nested.filter(|volume| volume.dir != self.dir && volume.dir.starts_with(&self.dir));
+        let nested_bytes: u64 = nested.map(|volume| tree_usage(&volume.dir).allocated).sum();
+        let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated.saturating_sub(nested_bytes));
         VolumeSpace {
             total: self.capacity,
             free,
-            free_root: free,
+            free_with_reserve: free,
             free_user: free,
             inodes: None,
-            block: SIMULATED_BLOCK,
+            block_bytes: SIMULATED_BLOCK,
             free_inodes: None,
         }
     }
@@ -391,7 +390,7 @@ pub(crate) fn simulate_volumes(real_dirs: Vec<(PathBuf, u64)>) {
 }
 
 /// Returns the size of the file system that holds `dir`, or `None` unless `device` is its readable ext device.
-pub(crate) fn ext_bytes(device: &Path, dir: &Path) -> Option<u64> {
+pub(crate) fn ext_file_system_bytes(device: &Path, dir: &Path) -> Option<u64> {
     let node = std::fs::metadata(device).ok()?;
     if !node.file_type().is_block_device() || node.rdev() != std::fs::metadata(dir).ok()?.dev() {
         return None;
@@ -399,11 +398,10 @@ pub(crate) fn ext_bytes(device: &Path, dir: &Path) -> Option<u64> {
     let mut block = [0; 1024];
     let file = File::open(device).ok()?;
     file.read_exact_at(&mut block, SUPERBLOCK_START).ok()?;
-    ext_bytes_in(&block)
+    size_in_ext_superblock(&block)
 }
 
-/// Returns the size that an ext superblock states.
-pub(crate) fn ext_bytes_in(block: &[u8]) -> Option<u64> {
+pub(crate) fn size_in_ext_superblock(block: &[u8]) -> Option<u64> {
     let number = |at, len| little_endian(block, at, len);
     if number(0x38, 2)? != EXT_MAGIC {
         return None;
@@ -482,7 +480,7 @@ mod tests {
     fn a_dangling_link_names_the_place_of_its_volume() {
         let dir = tempfile::tempdir().unwrap();
         std::os::unix::fs::symlink("/absent/kafka", dir.path().join("link")).unwrap();
-        assert_eq!(through_link(&dir.path().join("link/logs")), Some("/absent/kafka/logs".into()));
+        assert_eq!(resolve_last_link(&dir.path().join("link/logs")), Some("/absent/kafka/logs".into()));
     }
 
     #[test]

@@ -40,7 +40,7 @@ impl VolumeSync {
         cache_identity(&self.path).trim().replace(' ', "-")
     }
 
-    /// Returns the kernel's release if its `syncfs` reports no write errors.
+    /// Returns the kernel's release if it is older than Linux 5.8, so that its `syncfs` reports no write errors.
     pub(crate) fn outdated_kernel() -> Option<String> {
         let release = read_to_string("/proc/sys/kernel/osrelease");
         let release = release.as_deref().map_or("an unknown release", str::trim);

@@ -187,15 +187,16 @@ pub(crate) struct AuditContents {
     /// The entries, oldest first.
     pub entries: Vec<AuditEntry>,
     /// The number of lines that do not parse, because a power failure tore them or they are damaged.
-    pub damaged: u64,
+    pub damaged_lines: u64,
 }
 
 #[derive(Debug)]
 struct AuditFile {
     state_dir: PathBuf,
-    full: u64,
-    lock: File,
-    newest: Mutex<CurrentFile>,
+    /// The file is rotated before it grows beyond this many bytes.
+    max_len: u64,
+    lock_file: File,
+    current: Mutex<CurrentFile>,
 }
 
 /// The current file, which stays open between appends.
@@ -212,74 +213,74 @@ impl AuditFile {
     fn open(state_dir: &Path) -> Result<Self, DiskError> {
         create_dirs(state_dir)?;
         let path = lock_path(state_dir);
-        let lock = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
-        let newest = locked(&lock, &path, || CurrentFile::open(state_dir))?;
-        Ok(Self { state_dir: state_dir.to_owned(), full: limits::AUDIT_FILE.bytes(), lock, newest: Mutex::new(newest) })
+        let lock_file = files::open_append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
+        let current = Mutex::new(with_file_lock(&lock_file, &path, || CurrentFile::open(state_dir))?);
+        Ok(Self { state_dir: state_dir.to_owned(), max_len: limits::AUDIT_FILE.bytes(), lock_file, current })
     }
 
     /// Appends one entry, rotating first if the file is full.
     fn append(&self, entry: &impl Serialize) -> Result<(), DiskError> {
-        let path = self.name(0);
-        let write = |error| DiskError::new(DiskAction::Write, &path, error);
-        let mut bytes = serde_json::to_vec(entry).map_err(|error| write(error.into()))?;
+        let path = self.path(0);
+        let write_error = |error| DiskError::new(DiskAction::Write, &path, error);
+        let mut bytes = serde_json::to_vec(entry).map_err(|error| write_error(error.into()))?;
         bytes.push(b'\n');
-        let mut newest = lock(&self.newest);
-        locked(&self.lock, &lock_path(&self.state_dir), || {
+        let mut current = lock(&self.current);
+        with_file_lock(&self.lock_file, &lock_path(&self.state_dir), || {
             // Another process may have rotated the file.
             let mut len = match std::fs::metadata(&path) {
-                Ok(now) if now.ino() == newest.inode => now.len(),
+                Ok(now) if now.ino() == current.inode => now.len(),
                 _ => {
-                    *newest = CurrentFile::open(&self.state_dir)?;
-                    newest.file.metadata().map_err(write)?.len()
+                    *current = CurrentFile::open(&self.state_dir)?;
+                    current.file.metadata().map_err(write_error)?.len()
                 }
             };
-            if len > 0 && len + bytes.len() as u64 > self.full {
+            if len > 0 && len + bytes.len() as u64 > self.max_len {
                 self.rotate()?;
                 tracing::debug!(target: "engine", ?path, "Rotated the audit log");
-                *newest = CurrentFile::open(&self.state_dir)?;
+                *current = CurrentFile::open(&self.state_dir)?;
                 len = 0;
             }
-            if len != newest.len {
-                end_torn_line(&mut newest.file).map_err(write)?;
-                len = newest.file.metadata().map_err(write)?.len();
+            // Another process has written since our last line, and may have been killed in the middle of its own.
+            if len != current.len {
+                end_torn_line(&mut current.file).map_err(write_error)?;
+                len = current.file.metadata().map_err(write_error)?.len();
             }
-            newest.file.write_all(&bytes).map_err(write)?;
-            newest.len = len + bytes.len() as u64;
+            current.file.write_all(&bytes).map_err(write_error)?;
+            current.len = len + bytes.len() as u64;
             Ok(())
         })
     }
 
     /// Makes all lines durable.
     fn sync(&self) -> Result<(), DiskError> {
-        let newest = lock(&self.newest);
-        newest.file.sync_all().map_err(DiskError::of(DiskAction::Sync, &self.name(0)))?;
+        let current = lock(&self.current);
+        current.file.sync_all().map_err(DiskError::of(DiskAction::Sync, &self.path(0)))?;
         sync_dir(&self.state_dir)
     }
 
     fn rotate(&self) -> Result<(), DiskError> {
         for number in (0..MAX_FILES - 1).rev() {
-            let from = self.name(number);
-            if_exists(files::rename(&from, &self.name(number + 1)).map_err(DiskError::of(DiskAction::Rename, &from)))?;
+            let from = self.path(number);
+            if_exists(files::rename(&from, &self.path(number + 1)).map_err(DiskError::of(DiskAction::Rename, &from)))?;
         }
         sync_dir(&self.state_dir)
     }
 
-    fn name(&self, number: u32) -> PathBuf {
-        file_name(&self.state_dir, number)
+    fn path(&self, number: u32) -> PathBuf {
+        numbered_path(&self.state_dir, number)
     }
 }
 
 impl CurrentFile {
     fn open(state_dir: &Path) -> Result<Self, DiskError> {
-        let path = file_name(state_dir, 0);
-        let file = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
+        let path = numbered_path(state_dir, 0);
+        let file = files::open_append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         let inode = file.metadata().map_err(DiskError::of(DiskAction::Open, &path))?.ino();
         Ok(Self { file, inode, len: 0 })
     }
 }
 
-/// Runs `work` while holding the audit lock.
-fn locked<T>(lock: &File, path: &Path, work: impl FnOnce() -> Result<T, DiskError>) -> Result<T, DiskError> {
+fn with_file_lock<T>(lock: &File, path: &Path, work: impl FnOnce() -> Result<T, DiskError>) -> Result<T, DiskError> {
     use rustix::fs::{FlockOperation, flock};
 
     let failed = |error: rustix::io::Errno| DiskError::new(DiskAction::Lock, path, error.into());
@@ -293,7 +294,7 @@ fn lock_path(state_dir: &Path) -> PathBuf {
     state_dir.join("audit.lock")
 }
 
-fn file_name(state_dir: &Path, number: u32) -> PathBuf {
+fn numbered_path(state_dir: &Path, number: u32) -> PathBuf {
     match number {
         0 => state_dir.join(AUDIT_FILE),
         older => state_dir.join(format!("{AUDIT_FILE}.{older}")),
@@ -302,20 +303,21 @@ fn file_name(state_dir: &Path, number: u32) -> PathBuf {
 
 /// Reads all audit files of a state dir. Missing files count as empty.
 pub(crate) fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
-    let (records, damaged) = read_audit_records(state_dir)?;
+    let (records, damaged_lines) = read_audit_records(state_dir)?;
     let entries = records.into_iter().map(|record| record.entry).collect();
-    Ok(AuditContents { entries, damaged })
+    Ok(AuditContents { entries, damaged_lines })
 }
 
 /// Returns the entries of this host and of `cluster`, without the undos and the plans that they undid.
-pub(crate) fn read_standing_records(state_dir: &Path, cluster: Option<&str>) -> Result<Vec<AuditRecord>, EngineError> {
+pub(crate) fn read_records_in_effect(state_dir: &Path, cluster: Option<&str>) -> Result<Vec<AuditRecord>, EngineError> {
     let mut records = read_audit_records(state_dir)?.0;
     let undone: BTreeSet<String> = records.iter().filter_map(|record| record.entry.undoes.clone()).collect();
     records.retain(|record| {
         let entry = &record.entry;
-        let is_foreign = matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
+        let is_other_cluster =
+            matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
         let is_undone = entry.plan.as_ref().is_some_and(|plan| undone.contains(plan));
-        !is_foreign && !is_undone && entry.undoes.is_none()
+        !is_other_cluster && !is_undone && entry.undoes.is_none()
     });
     Ok(records)
 }
@@ -325,7 +327,7 @@ pub(crate) fn read_audit_records(state_dir: &Path) -> Result<(Vec<AuditRecord>, 
     let mut records = Vec::new();
     let mut damaged = 0;
     for number in (0..MAX_FILES).rev() {
-        let bytes = read_if_exists(&file_name(state_dir, number))?.unwrap_or_default();
+        let bytes = read_if_exists(&numbered_path(state_dir, number))?.unwrap_or_default();
         for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
             match serde_json::from_slice(line) {
                 Ok(record) => records.push(record),
@@ -337,12 +339,13 @@ pub(crate) fn read_audit_records(state_dir: &Path) -> Result<(Vec<AuditRecord>, 
 }
 
 /// Durably appends one entry that is not part of a job.
-pub(super) fn audit_line(state_dir: &Path, entry: &impl Serialize) -> Result<(), EngineError> {
+pub(super) fn append_audit_line(state_dir: &Path, entry: &impl Serialize) -> Result<(), EngineError> {
     let file = AuditFile::open(state_dir)?;
     file.append(entry)?;
     Ok(file.sync()?)
 }
 
+/// The audit log as one job writes it. The time of an entry is the job's start time plus the time elapsed.
 #[derive(Debug)]
 pub(super) struct Audit<'a> {
     spec: &'a JobSpec,
@@ -350,17 +353,16 @@ pub(super) struct Audit<'a> {
     started: Instant,
 }
 
-/// The steps that were applied to one partition.
 #[derive(Debug)]
 pub(super) struct PartitionAudit<'a> {
     dir: &'a Path,
     plan: &'a PartitionPlan,
-    steps: Vec<AppliedStep<'a>>,
+    steps: Vec<AuditedStep<'a>>,
 }
 
 /// A job can have hundreds of thousands of these, so their text is made only when it is written.
 #[derive(Debug)]
-struct AppliedStep<'a> {
+struct AuditedStep<'a> {
     step: &'a Step,
     removed: Option<Box<RemovedBytes>>,
 }
@@ -372,9 +374,9 @@ struct RemovedBytes {
     backup: Option<PathBuf>,
 }
 
-impl AppliedStep<'_> {
-    fn entry(&self) -> AuditStep {
-        let (action, before, after) = action_lengths(&self.step.action);
+impl AuditedStep<'_> {
+    fn to_audit_step(&self) -> AuditStep {
+        let (action, before, after) = action_name_and_lengths(&self.step.action);
         AuditStep {
             file: self.step.file.clone(),
             action: action.to_owned(),
@@ -393,37 +395,33 @@ impl<'a> Audit<'a> {
     }
 
     /// Records the steps applied to a partition, which may be only some of its plan.
-    pub(super) fn log(&self, act: &PartitionAudit<'_>) -> Result<(), DiskError> {
-        let lost = act.plan.verdict.salvage().map_or_default(Salvage::lost_offsets);
-        self.append(AuditAction::Log {
-            dir: act.dir.to_owned(),
-            partition: act.plan.dir_name.clone(),
-            log_start_offset: act.plan.log_start_offset.map(|offset| offset.0),
-            log_end_offset: act.plan.log_end_offset.map(|offset| offset.0),
-            steps: act.steps.iter().map(AppliedStep::entry).collect(),
+    pub(super) fn record_partition(&self, applied: &PartitionAudit<'_>) -> Result<(), DiskError> {
+        let lost = applied.plan.verdict.salvage().map_or_default(Salvage::lost_offsets);
+        let action = AuditAction::Log {
+            dir: applied.dir.to_owned(),
+            partition: applied.plan.dir_name.clone(),
+            log_start_offset: applied.plan.log_start_offset.map(|offset| offset.0),
+            log_end_offset: applied.plan.log_end_offset.map(|offset| offset.0),
+            steps: applied.steps.iter().map(AuditedStep::to_audit_step).collect(),
             lost_offsets: lost.into_iter().map(|run| run.map(|offset| offset.0)).collect(),
-        })
+        };
+        self.file.append(&self.entry(action))
     }
 
     /// Records the state in which a log dir was left for Kafka.
-    pub(super) fn hand_over(&self, dir: &Path, hand_over: HandOver) -> Result<(), DiskError> {
-        self.append(AuditAction::HandOver { dir: dir.to_owned(), hand_over })
+    pub(super) fn record_hand_over(&self, dir: &Path, hand_over: HandOver) -> Result<(), DiskError> {
+        self.file.append(&self.entry(AuditAction::HandOver { dir: dir.to_owned(), hand_over }))
     }
 
     /// Records the job's outcome with the plan's loss account, and syncs the audit log.
-    pub(super) fn end(&self, outcome: &JobOutcome, loss: LossAccount) -> Result<(), DiskError> {
+    pub(super) fn record_outcome(&self, outcome: &JobOutcome, loss: LossAccount) -> Result<(), DiskError> {
         let is_refused = matches!(outcome, JobOutcome::Refused { .. });
-        let outcome = outcome.clone();
         self.file.append(&AuditRecord {
-            entry: self.entry(AuditAction::End { outcome }),
+            entry: self.entry(AuditAction::End { outcome: outcome.clone() }),
             loss_account: (!is_refused).then_some(loss),
             broker_login: None,
         })?;
         self.file.sync()
-    }
-
-    fn append(&self, act: AuditAction) -> Result<(), DiskError> {
-        self.file.append(&self.entry(act))
     }
 
     fn entry(&self, act: AuditAction) -> AuditEntry {
@@ -448,10 +446,10 @@ impl<'a> PartitionAudit<'a> {
     }
 
     /// Adds an applied step, with the hash and the backup of the bytes that it has removed.
-    pub(super) fn add(&mut self, step: &'a Step, sha256: Option<String>, backup: Option<PathBuf>) {
-        let is_known = sha256.is_some() || backup.is_some();
-        let removed = is_known.then(|| Box::new(RemovedBytes { sha256, backup }));
-        self.steps.push(AppliedStep { step, removed });
+    pub(super) fn add_step(&mut self, step: &'a Step, sha256: Option<String>, backup: Option<PathBuf>) {
+        let has_details = sha256.is_some() || backup.is_some();
+        let removed = has_details.then(|| Box::new(RemovedBytes { sha256, backup }));
+        self.steps.push(AuditedStep { step, removed });
     }
 }
 
@@ -463,11 +461,11 @@ pub(crate) fn audit_refusal(
     cause: &str,
 ) -> Result<(), EngineError> {
     let act = AuditAction::Refused { what: what.to_owned(), cause: cause.to_owned() };
-    audit_line(state_dir, &AuditEntry::new(who, at, act))
+    append_audit_line(state_dir, &AuditEntry::new(who, at, act))
 }
 
-/// Records `act` for the plan `hash`, with the hash of the plan that it undoes.
-pub(crate) fn audit_change(
+/// Records `act`, a change to a running cluster by the plan `hash`. `undoes` is the hash of the plan that it undoes.
+pub(crate) fn audit_cluster_change(
     state_dir: &Path,
     (who, at): (&Who, Timestamp),
     (hash, undoes, loss): (&str, Option<String>, Option<&LossAccount>),
@@ -477,20 +475,20 @@ pub(crate) fn audit_change(
     let plan = Some(hash.to_owned());
     let entry = AuditEntry { confirmed: Some(confirmed), plan, undoes, ..AuditEntry::new(who, at, act) };
     let record = AuditRecord { entry, loss_account: loss.cloned(), broker_login: broker_login.map(str::to_owned) };
-    audit_line(state_dir, &record)
+    append_audit_line(state_dir, &record)
 }
 
 /// Records `act`, which has no plan and was confirmed at a prompt.
-pub(crate) fn audit_confirmed(
+pub(crate) fn audit_unplanned_action(
     state_dir: &Path,
     (who, at): (&Who, Timestamp),
     act: AuditAction,
 ) -> Result<(), EngineError> {
-    audit_line(state_dir, &AuditEntry { confirmed: Some(Confirmed::Typed), ..AuditEntry::new(who, at, act) })
+    append_audit_line(state_dir, &AuditEntry { confirmed: Some(Confirmed::Typed), ..AuditEntry::new(who, at, act) })
 }
 
 /// Returns an action's name, and the file's length before and after.
-pub(crate) fn action_lengths(action: &StepAction) -> (&'static str, Option<u64>, Option<u64>) {
+pub(crate) fn action_name_and_lengths(action: &StepAction) -> (&'static str, Option<u64>, Option<u64>) {
     match action {
         StepAction::Remove { len } => ("remove", Some(*len), None),
         StepAction::SetLen { from, to } => ("set_len", Some(*from), Some(*to)),
@@ -526,18 +524,18 @@ mod tests {
     fn growth_is_bounded_and_the_newest_lines_stay_in_order() {
         let state = tempfile::tempdir().unwrap();
         let mut file = AuditFile::open(state.path()).unwrap();
-        file.full = 2000;
+        file.max_len = 2000;
         for number in 0..500 {
             file.append(&entry(number)).unwrap();
         }
         let names = std::fs::read_dir(state.path()).unwrap().count();
         assert_eq!(names, 9, "eight files and the lock");
         for number in 0..MAX_FILES {
-            let len = std::fs::metadata(file.name(number)).unwrap().len();
+            let len = std::fs::metadata(file.path(number)).unwrap().len();
             assert!(len <= 2000);
         }
         let text = read_audit(state.path()).unwrap();
-        assert_eq!(text.damaged, 0);
+        assert_eq!(text.damaged_lines, 0);
         let first = 500 - u32::try_from(text.entries.len()).unwrap();
         assert!(first > 0);
         let want: Vec<AuditEntry> = (first..500).map(entry).collect();
@@ -549,16 +547,16 @@ mod tests {
         let state = tempfile::tempdir().unwrap();
         let mut file = AuditFile::open(state.path()).unwrap();
         file.append(&entry(1)).unwrap();
-        let path = file.name(0);
+        let path = file.path(0);
         let mut bytes = std::fs::read(&path).unwrap();
         bytes.extend_from_slice(b"{\"at\":\"20");
         std::fs::write(&path, &bytes).unwrap();
         file.append(&entry(2)).unwrap();
         let text = read_audit(state.path()).unwrap();
-        assert_eq!((text.entries, text.damaged), (vec![entry(1), entry(2)], 1));
+        assert_eq!((text.entries, text.damaged_lines), (vec![entry(1), entry(2)], 1));
         // Simulate a kill after the first rename: `.1` is missing.
-        std::fs::rename(file.name(0), file.name(2)).unwrap();
-        file.full = 10;
+        std::fs::rename(file.path(0), file.path(2)).unwrap();
+        file.max_len = 10;
         file.append(&entry(3)).unwrap();
         file.append(&entry(4)).unwrap();
         let text = read_audit(state.path()).unwrap();

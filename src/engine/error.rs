@@ -91,7 +91,7 @@ pub enum EngineError {
 
 impl From<EngineError> for FileError {
     fn from(error: EngineError) -> Self {
-        if let EngineError::Disk(error) = error { error.file_error() } else { Self::other(error.sentence()) }
+        if let EngineError::Disk(error) = error { error.to_file_error() } else { Self::other(error.sentence()) }
     }
 }
 
@@ -104,7 +104,6 @@ impl EngineError {
         }
     }
 
-    /// Returns [`Self::StateDamaged`] for `path`.
     pub(super) fn damaged(path: impl Into<PathBuf>, cause: &(impl ToString + ?Sized)) -> Self {
         Self::StateDamaged { path: path.into(), cause: cause.to_string() }
     }

@@ -34,15 +34,15 @@ pub(crate) mod volumes;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub(crate) use apply::checks::{ApplyObstacle, Shortage, check_obstacles};
+pub(crate) use apply::checks::{ApplyObstacle, SpaceShortage, check_obstacles};
 pub(crate) use apply::compaction::staging_space;
-pub(crate) use apply::run::{apply_here, is_failed_dir};
-pub(crate) use apply::space::{backup_on_volume, copied_backup_bytes};
+pub(crate) use apply::run::{apply_here, is_unlisted_log_dir};
+pub(crate) use apply::space::{backup_fit_on_volume, copied_backup_bytes};
 pub(crate) use audit::{
-    AUDIT_FILE, AuditAction, AuditEntry, AuditRecord, AuditStep, AuditWho, audit_change, audit_confirmed,
-    audit_refusal, read_audit, read_audit_records, read_standing_records,
+    AUDIT_FILE, AuditAction, AuditEntry, AuditRecord, AuditStep, AuditWho, audit_cluster_change, audit_refusal,
+    audit_unplanned_action, read_audit, read_audit_records, read_records_in_effect,
 };
-pub(crate) use backup::catalog::{PlanBackup, Save, list_backups, purge_backup};
+pub(crate) use backup::catalog::{QuarantineEntry, SegmentSave, list_backups, purge_backup};
 pub(crate) use cleanup::held_space::HeldSpace;
 pub(crate) use cleanup::remedies::add_moves;
 pub(crate) use cleanup::{
@@ -59,16 +59,18 @@ pub(crate) use export::{
 };
 pub(crate) use job::folder::jobs_dir;
 pub(crate) use job::handle::{
-    JobState, JobSummary, interrupted_clock, list_jobs, request_stop, set_job_log_file, start_job_for,
+    JobState, JobSummary, interrupted_plan_time, list_jobs, request_stop, set_job_log_file, start_job_for_user,
 };
 pub(crate) use job::run::run_job;
 pub(crate) use job::spec::ParseJobIdError;
 pub(crate) use mirror::{
-    CommitReach, FactsRequest, read_cluster_facts, read_commits, read_copied_facts, read_copies, read_uncopied,
+    CommitReadExtent, FactsRequest, read_cluster_facts, read_commits, read_copied_facts, read_copies, read_uncopied,
 };
 pub(crate) use planning::bad_sectors::is_unreadable_index;
-pub(crate) use planning::index_repair::{is_wrong_index, plan_indexes};
-pub(crate) use planning::plan_job::{PlanSources, PlanUse, estimate_crash_reads, plan_here, start_plan_from};
+pub(crate) use planning::index_repair::{is_wrong_index, plan_index_rebuild};
+pub(crate) use planning::plan_job::{
+    PlanSources, PlanUse, estimate_reads_with_shortcuts, plan_here, start_plan_with_sources,
+};
 pub(crate) use planning::plan_spec::{Decisions, LogDirUse, ReplicaLookup, TieredTopics, TopicConfigs, TruncationSpec};
 pub(crate) use planning::reuse::EarlierScan;
 pub(crate) use planning::scan_cache::ScanCache;
@@ -76,24 +78,24 @@ pub(crate) use prescan::{PassDir, PassFailure, Prescanner};
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_metadata::stamps_of;
 pub(crate) use read::gaps::read_around_bad_sectors;
-pub(crate) use read::log_end::offsets_of_dir;
+pub(crate) use read::log_end::read_offset_range;
 pub(crate) use read::metadata_dir::{
-    InspectedDir, follow_metadata_dir, inspect_metadata_dir, read_bootstrap_file, read_current_files,
-    read_metadata_dir, read_node_files, read_quorum_state, read_valid_records,
+    InspectedMetadataDir, follow_metadata_dir, inspect_metadata_dir, read_bootstrap_file, read_metadata_dir,
+    read_needed_files, read_node_files, read_quorum_state, read_valid_records,
 };
-pub(crate) use read::obsolete_strays::obsolete_strays;
+pub(crate) use read::obsolete_strays::find_obsolete_strays;
 pub(crate) use read::process_crash::CrashWitness;
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::{
-    ReplicaOnDisk, UnallocatedProducerSearch, read_broker_epoch, read_follower_logs, read_histories, read_replica_ends,
-    topic_id,
+    ReplicaOnDisk, UnallocatedProducerSearch, fill_replica_ends, history_reader, read_broker_epoch, read_follower_logs,
+    read_topic_id,
 };
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
 pub(crate) use read::txn_indexes::{TxnIndexCheck, check_txn_indexes};
-pub(crate) use relocation::{RelocationSpec, make_relocation, make_relocations};
+pub(crate) use relocation::{RelocationSpec, make_relocation, plan_relocations};
 pub(crate) use retention::{
-    AgeCheck, EndNeed, Frontier, LogDirSampler, RetentionSpec, SampleRequest, TombstoneSearch, UNREAD_END,
+    AgeCheck, LogDirSampler, LogEndNeed, RetentionBounds, RetentionSpec, SampleRequest, TombstoneSearch, UNREAD_END,
     last_timed_offset, read_cleaner_checkpoint, read_kept_share, read_key_sample, read_log_end, read_retention,
     read_retention_with_times, read_segment_time, read_split_transaction, read_tombstones,
 };
@@ -104,11 +106,13 @@ pub(crate) use store::damage_store::damaged_partitions;
 pub(crate) use store::loss_store::LossStore;
 pub(crate) use store::prune::prune_history;
 pub(crate) use store::route_store::RouteStore;
-pub(crate) use store::scans::{SavedFolders, SavedScans, ScanLedger, ScanStore, StoredScan, release_scan_space};
+pub(crate) use store::scans::{PrescanFolders, PrescanWriter, ScanLedger, ScanStore, StoredScan, release_scan_space};
 pub(crate) use store::skipped_store::{SkippedSegment, SkippedStore};
 pub(crate) use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};
-pub(crate) use undo::{UndoOrder, undo_order};
-pub(crate) use volumes::{SurveyEvent, keep_volume_samples, log_files, survey, volume_facts, volume_samples};
+pub(crate) use undo::{FirstUndos, find_first_undos};
+pub(crate) use volumes::{
+    UsageEvent, list_file_usage, measure_log_dirs, save_volume_samples, volume_facts, volume_samples,
+};
 
 pub use error::EngineError;
 pub use event::{JobEvent, JobOutcome, Progress};

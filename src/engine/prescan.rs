@@ -1,10 +1,11 @@
 //! Runs one *pass* of `prescan`, the service that checks new batches while the broker runs, so that a recovery after a
 //! crash can skip them. A pass reads the new bytes, syncs their volumes, and only then saves the scans.
 //!
-//! In any other order, a saved scan could cover bytes that a power cut loses.
+//! A *saved scan* is a file in the state dir that says how far a segment was checked. Saved before the sync, it could
+//! cover bytes that a power cut loses.
 //!
-//! After a failed write the next sync succeeds, and the page cache still shows the lost bytes. So a volume's error
-//! counts for as long as that cache lives, and a file in the state dir carries it over a restart of the service.
+//! After a failed write the next sync succeeds, and the page cache still shows the lost bytes. So a volume is
+//! distrusted after an error for as long as that cache lives. A *marker* file carries the error over a service restart.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::read::dir_facts::DirFacts;
-use super::{SavedScans, TopicConfigs};
+use super::{PrescanWriter, TopicConfigs};
 use crate::disk::{DiskError, ReadRateLimiter, RealStorage, Storage as _, VolumeSync, files};
 use crate::format::file_name::DirName;
 use crate::terms::Offset;
@@ -28,9 +29,9 @@ pub(crate) enum PassFailure {
     /// A file or directory cannot be read, for this cause.
     Unreadable(String),
     /// The file system cannot show that a file is unchanged.
-    Unsupported,
+    UnsupportedFileSystem,
     /// The disk had this error, so the saved scans were deleted.
-    Disk(String),
+    DiskFailed(String),
     /// The saved scans take all the space that they may.
     StateFull,
     /// The state dir cannot be written, for this cause.
@@ -38,10 +39,9 @@ pub(crate) enum PassFailure {
     /// Another user can write to this folder of the saved scans.
     StateUntrusted(PathBuf),
     /// The partition in this dir has a corrupt batch.
-    Corrupt(PathBuf),
+    CorruptPartition(PathBuf),
 }
 
-/// The result of a pass.
 #[derive(Debug, Default)]
 pub(crate) struct PassOutcome {
     pub(crate) partitions: u64,
@@ -74,31 +74,11 @@ pub(crate) struct PassDir {
 impl PassDir {
     /// Lists the partitions that Kafka would recover.
     pub(crate) fn list(path: &Path) -> Self {
-        let mut dir = Self { path: path.to_owned(), ..Self::default() };
-        match DirFacts::read(&RealStorage, path) {
-            Err(error) => dir.failure = Some(PassFailure::Unreadable(error.message())),
-            Ok(DirFacts { unreadable: Some(cause), .. }) => dir.failure = Some(PassFailure::Unreadable(cause.message)),
-            Ok(facts)
-                if !facts.listing.has_meta_properties()
-                    && facts.listing.sub_dirs().all(|sub_dir| sub_dir.parsed.partition().is_none()) =>
-            {
-                let cause = "it has no meta.properties and no partition, so its volume may not be mounted";
-                dir.failure = Some(PassFailure::Unreadable(cause.to_owned()));
-            }
-            Ok(facts) => {
-                for sub_dir in facts.listing.sub_dirs().filter(|sub_dir| !sub_dir.parsed.is_cluster_metadata()) {
-                    if let DirName::Normal(partition) | DirName::Future(partition) = sub_dir.parsed {
-                        dir.partitions.push(PassPartition {
-                            dir_name: sub_dir.name,
-                            recovery_point: facts.recovery_points.get(&partition).unwrap_or(Offset(0)),
-                            high_watermark: facts.high_watermarks.get(&partition).unwrap_or(Offset(0)),
-                            topic: partition.topic,
-                        });
-                    }
-                }
-            }
-        }
-        dir
+        let (partitions, failure) = match list_partitions(path) {
+            Ok(partitions) => (partitions, None),
+            Err(cause) => (Vec::new(), Some(PassFailure::Unreadable(cause))),
+        };
+        Self { path: path.to_owned(), partitions, device: None, failure }
     }
 
     pub(crate) fn topics(&self) -> impl Iterator<Item = &str> {
@@ -106,10 +86,33 @@ impl PassDir {
     }
 }
 
+fn list_partitions(log_dir: &Path) -> Result<Vec<PassPartition>, String> {
+    let facts = DirFacts::read(&RealStorage, log_dir).map_err(|error| error.message())?;
+    if let Some(cause) = facts.checkpoint_read_error {
+        return Err(cause.message);
+    }
+    let listing = &facts.listing;
+    if !listing.has_meta_properties() && listing.sub_dirs().all(|sub_dir| sub_dir.parsed.partition().is_none()) {
+        return Err("it has no meta.properties and no partition, so its volume may not be mounted".to_owned());
+    }
+    let mut partitions = Vec::new();
+    for sub_dir in listing.sub_dirs().filter(|sub_dir| !sub_dir.parsed.is_cluster_metadata()) {
+        if let DirName::Normal(partition) | DirName::Future(partition) = sub_dir.parsed {
+            partitions.push(PassPartition {
+                dir_name: sub_dir.name,
+                recovery_point: facts.recovery_points.get(&partition).unwrap_or(Offset(0)),
+                high_watermark: facts.high_watermarks.get(&partition).unwrap_or(Offset(0)),
+                topic: partition.topic,
+            });
+        }
+    }
+    Ok(partitions)
+}
+
 /// Extends the saved scans, pass by pass.
 pub(crate) struct Prescanner {
     state_dir: PathBuf,
-    scans: SavedScans,
+    scans: PrescanWriter,
     volumes: SyncedVolumes,
     /// Limits the reads that miss the page cache, and carries the request to stop.
     rate_limit: ReadRateLimiter,
@@ -127,7 +130,7 @@ impl Prescanner {
     ) -> io::Result<Self> {
         Ok(Self {
             state_dir: state_dir.to_owned(),
-            scans: SavedScans::create(state_dir, log_dirs)?,
+            scans: PrescanWriter::create(state_dir, log_dirs)?,
             volumes: SyncedVolumes { state_dir: state_dir.to_owned(), by_device: BTreeMap::new() },
             rate_limit,
             has_disk_errors,
@@ -135,20 +138,21 @@ impl Prescanner {
     }
 
     /// Makes one pass. If it is stopped, it saves what it has read and returns `None`.
-    pub(crate) fn pass(&mut self, mut dirs: Vec<PassDir>, configs: &TopicConfigs) -> Option<PassOutcome> {
+    pub(crate) fn run_pass(&mut self, mut dirs: Vec<PassDir>, configs: &TopicConfigs) -> Option<PassOutcome> {
         let mut outcome = PassOutcome::default();
         let mut saved_at = Instant::now();
         // The saved scans below these dirs are kept. A log dir without partitions is among them, because a start script
         // may have formatted the mount point while its volume was missing.
-        let mut unread: Vec<_> =
+        let mut unread_dirs: Vec<_> =
             dirs.iter().filter(|dir| dir.partitions.is_empty()).map(|dir| dir.path.clone()).collect();
         for index in 0..dirs.len() {
-            for partition in self.begin(dirs.get_mut(index)?) {
+            for partition in self.open_dir(dirs.get_mut(index)?) {
                 let dir = dirs.get_mut(index)?;
                 if self.rate_limit.is_stopped() {
                     break;
                 }
-                match self.read(dir, &partition, configs) {
+                match self.scan_partition(dir, &partition, configs) {
+                    // The volume is not open or has had an error, so the rest of this log dir is skipped.
                     Ok(None) => {
                         self.discard_after_error(dir);
                         break;
@@ -158,46 +162,46 @@ impl Prescanner {
                         outcome.scanned_bytes += bytes;
                     }
                     Err(error) => {
-                        unread.push(dir.path.join(&partition.dir_name));
+                        unread_dirs.push(dir.path.join(&partition.dir_name));
                         dir.failure.get_or_insert_with(|| PassFailure::Unreadable(error.message()));
                     }
                 }
                 if self.scans.pending_bytes() > MAX_PENDING_BYTES || saved_at.elapsed() > MAX_PENDING_TIME {
-                    outcome.sync_time += self.save(&mut dirs);
+                    outcome.sync_time += self.sync_and_save(&mut dirs);
                     saved_at = Instant::now();
                 }
             }
         }
-        outcome.sync_time += self.save(&mut dirs);
+        outcome.sync_time += self.sync_and_save(&mut dirs);
         if self.rate_limit.is_stopped() {
             return None;
         }
-        unread.extend(dirs.iter().filter(|dir| dir.device.is_none()).map(|dir| dir.path.clone()));
-        self.scans.end_pass(&unread);
+        unread_dirs.extend(dirs.iter().filter(|dir| dir.device.is_none()).map(|dir| dir.path.clone()));
+        self.scans.end_pass(&unread_dirs);
         let unscanned = dirs.iter().map(|dir| {
-            matches!(dir.failure, None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_)))
-                .then(|| self.scans.unscanned_bytes(&dir.path))
+            let was_read = matches!(dir.failure, None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_)));
+            was_read.then(|| self.scans.unscanned_bytes(&dir.path))
         });
         outcome.unscanned_bytes = unscanned.sum();
         outcome.failures = dirs.into_iter().filter_map(|dir| Some((dir.path, dir.failure?))).collect();
-        let corrupt = |path: PathBuf| Some((path.parent()?.to_owned(), PassFailure::Corrupt(path)));
+        let corrupt = |path: PathBuf| Some((path.parent()?.to_owned(), PassFailure::CorruptPartition(path)));
         outcome.failures.extend(self.scans.corrupt_partitions().into_iter().filter_map(corrupt));
         Some(outcome)
     }
 
     /// Opens the volume of a log dir, and returns the partitions to read.
-    fn begin(&mut self, dir: &mut PassDir) -> Vec<PassPartition> {
+    fn open_dir(&mut self, dir: &mut PassDir) -> Vec<PassPartition> {
         if let Some(folder) = self.scans.untrusted_folder() {
             dir.failure = Some(PassFailure::StateUntrusted(folder));
         }
         if dir.failure.is_none() && !self.scans.supports(&dir.path) {
-            dir.failure = Some(PassFailure::Unsupported);
+            dir.failure = Some(PassFailure::UnsupportedFileSystem);
         }
         if dir.failure.is_none() {
             match self.volumes.open(&dir.path) {
                 Ok(device) => {
                     if (self.has_disk_errors)(&dir.path) {
-                        self.volumes.fail(device, "the kernel has reported I/O errors".to_owned());
+                        self.volumes.record_error(device, "the kernel has reported I/O errors".to_owned());
                     }
                     dir.device = Some(device);
                 }
@@ -212,8 +216,8 @@ impl Prescanner {
         dir.device.filter(|device| self.volumes.error_of(*device).is_none())
     }
 
-    /// Returns the newly scanned bytes of a partition; `None` if the rest of its log dir is skipped.
-    fn read(
+    /// Returns the newly scanned bytes of a partition; `None` if its volume is not open or has had an error.
+    fn scan_partition(
         &mut self,
         dir: &PassDir,
         partition: &PassPartition,
@@ -224,10 +228,16 @@ impl Prescanner {
         };
         let path = dir.path.join(&partition.dir_name);
         let limits = configs(&partition.topic).limits();
-        match self.scans.read(&path, partition.recovery_point, partition.high_watermark, limits, &self.rate_limit) {
+        match self.scans.scan_partition(
+            &path,
+            partition.recovery_point,
+            partition.high_watermark,
+            limits,
+            &self.rate_limit,
+        ) {
             // A saturated disk can be slow enough to count as hung, and has lost nothing.
             Err(error) if error.is_disk_failure() && !error.is_hang() => {
-                self.volumes.fail(device, error.message());
+                self.volumes.record_error(device, error.message());
                 Ok(None)
             }
             read => read.map(Some),
@@ -235,17 +245,17 @@ impl Prescanner {
     }
 
     /// Syncs each volume that was read, and saves the scans. Returns the time that those syncs took.
-    fn save(&mut self, dirs: &mut [PassDir]) -> Duration {
+    fn sync_and_save(&mut self, dirs: &mut [PassDir]) -> Duration {
         let started = Instant::now();
         let devices: BTreeSet<u64> = dirs.iter().filter_map(|dir| self.healthy_device(dir)).collect();
         for device in devices {
-            self.sync(device, dirs);
+            self.sync_or_discard(device, dirs);
         }
         let sync_time = started.elapsed();
-        let mut has_changed = self.scans.pending_bytes() > 0;
+        let mut has_state_changed = self.scans.pending_bytes() > 0;
         for dir in dirs.iter_mut().filter(|dir| dir.device.is_some()) {
             if self.discard_after_error(dir) {
-                has_changed = true;
+                has_state_changed = true;
             } else if let Err(error) = self.scans.commit(&dir.path) {
                 dir.failure.get_or_insert_with(|| match error.kind() {
                     io::ErrorKind::StorageFull => PassFailure::StateFull,
@@ -253,17 +263,16 @@ impl Prescanner {
                 });
             }
         }
-        // Sync the state dir's volume too. A lost record would cost only a scan, but the volume may also hold a log
-        // dir.
-        if has_changed && let Ok(device) = self.volumes.open(&self.state_dir) {
-            self.sync(device, dirs);
+        // Sync the state dir too. A lost saved scan costs only a rescan, but this volume may also hold a log dir.
+        if has_state_changed && let Ok(device) = self.volumes.open(&self.state_dir) {
+            self.sync_or_discard(device, dirs);
         }
-        self.volumes.store_errors();
+        self.volumes.write_error_markers();
         sync_time
     }
 
     /// Syncs a volume, and deletes its saved scans at once if that fails.
-    fn sync(&mut self, device: u64, dirs: &mut [PassDir]) {
+    fn sync_or_discard(&mut self, device: u64, dirs: &mut [PassDir]) {
         self.volumes.sync(device);
         for dir in dirs.iter_mut().filter(|dir| dir.device == Some(device)) {
             self.discard_after_error(dir);
@@ -275,13 +284,13 @@ impl Prescanner {
         let Some(cause) = dir.device.and_then(|device| self.volumes.error_of(device)) else {
             return false;
         };
-        dir.failure = Some(PassFailure::Disk(cause.to_owned()));
+        dir.failure = Some(PassFailure::DiskFailed(cause.to_owned()));
         self.scans.discard(&dir.path);
         true
     }
 }
 
-/// A volume that passes sync, with its first error.
+/// A volume that each pass syncs, with its first error.
 #[derive(Debug)]
 struct SyncedVolume {
     handle: VolumeSync,
@@ -290,7 +299,6 @@ struct SyncedVolume {
     error: Option<String>,
 }
 
-/// The open volumes, by device.
 #[derive(Debug)]
 struct SyncedVolumes {
     state_dir: PathBuf,
@@ -298,14 +306,13 @@ struct SyncedVolumes {
 }
 
 impl SyncedVolumes {
-    /// Opens the volume of `dir` unless it is open, and returns its device.
     fn open(&mut self, dir: &Path) -> Result<u64, DiskError> {
         let device = RealStorage.stat(dir)?.device;
         if let Entry::Vacant(entry) = self.by_device.entry(device) {
             let handle = VolumeSync::open(dir, device)?;
             let marker = self.state_dir.join(format!("disk-error-{device}-{}", handle.cache_identity()));
-            let error = (marker.try_exists().ok() != Some(false))
-                .then(|| format!("an earlier run recorded it in {}", marker.display()));
+            let may_have_marker = marker.try_exists().unwrap_or(true);
+            let error = may_have_marker.then(|| format!("an earlier run recorded it in {}", marker.display()));
             entry.insert(SyncedVolume { handle, marker, error });
         }
         Ok(device)
@@ -315,19 +322,19 @@ impl SyncedVolumes {
     fn sync(&mut self, device: u64) {
         let volume = self.by_device.get(&device);
         if let Some(error) = volume.and_then(|volume| volume.handle.sync().err()) {
-            self.fail(device, error.message());
+            self.record_error(device, error.message());
         }
     }
 
-    fn fail(&mut self, device: u64, cause: String) {
+    fn record_error(&mut self, device: u64, cause: String) {
         if let Some(volume) = self.by_device.get_mut(&device) {
             volume.error.get_or_insert(cause);
         }
-        self.store_errors();
+        self.write_error_markers();
     }
 
     /// Writes the missing markers. Each pass calls this, in case the state dir was not writable before.
-    fn store_errors(&self) {
+    fn write_error_markers(&self) {
         for volume in self.by_device.values() {
             if let Some(cause) = &volume.error
                 && !volume.marker.exists()
@@ -338,7 +345,6 @@ impl SyncedVolumes {
         }
     }
 
-    /// Returns the first error of a volume.
     fn error_of(&self, device: u64) -> Option<&str> {
         self.by_device.get(&device)?.error.as_deref()
     }

@@ -14,9 +14,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::disk::{
     DeletedOpenFile, DiskAction, DiskEntryKind, DiskError, ListedEntry, LockState, Storage, Volume, VolumeSpace,
-    deleted_open_files, files, lock_state, pool_of, tree_usage,
+    deleted_open_files, files, lock_state, pool_id_of, tree_usage,
 };
-use crate::engine::job::worker_pool::Volumes;
+use crate::engine::job::worker_pool::VolumeScheduler;
 use crate::engine::lock;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::retention::offset_gaps;
@@ -34,7 +34,7 @@ use crate::plan::volumes::{
 use crate::terms::{FileError, Order, Timestamp, TopicPartition, limits};
 
 /// Kafka's top-level files in a log dir. Each may also exist with a `.tmp` suffix.
-const OWN_FILES: [&str; 8] = [
+const KAFKA_FILES: [&str; 8] = [
     CLEAN_SHUTDOWN_MARKER,
     CLEANER_CHECKPOINT,
     HIGH_WATERMARK_CHECKPOINT,
@@ -51,26 +51,26 @@ const MIN_SAMPLE_INTERVAL_MS: i64 = 60_000;
 /// Old samples are dropped above this file size, which holds a day of 40 volumes at one sample a minute.
 const MAX_SAMPLES_LEN: usize = 8 << 20;
 
-/// An incremental result of [`survey`] for one log dir.
+/// An incremental result of [`measure_log_dirs`] for one log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum SurveyEvent {
-    /// The log dir was listed. `usage` has its top-level files and the entries that are not Kafka's. `logs` is the
-    /// number of [`SurveyEvent::Log`] events that will follow for it.
-    Begun { usage: DirUsage, logs: usize },
+pub(crate) enum UsageEvent {
+    /// The log dir was listed. `usage` has its top-level files and the entries that are not Kafka's. One
+    /// [`UsageEvent::Measured`] event will follow for each subdirectory.
+    Listed { usage: DirUsage, sub_dir_count: usize },
     /// One subdirectory was measured.
-    Log(Box<LogUsage>),
+    Measured(Box<LogUsage>),
     /// The log dir cannot be listed.
     Failed(FileError),
 }
 
 /// Measures everything in `dirs`, with several threads for each volume. `emit` receives the results in any order,
 /// each with the index of its log dir. Setting `stop` ends the survey early.
-pub(crate) fn survey(
+pub(crate) fn measure_log_dirs(
     storage: &dyn Storage,
     dirs: &[PathBuf],
     now: Timestamp,
     stop: &AtomicBool,
-    emit: impl FnMut(usize, SurveyEvent) + Send,
+    emit: impl FnMut(usize, UsageEvent) + Send,
 ) {
     let emit = Mutex::new(emit);
     let emit = |dir, event| lock(&emit)(dir, event);
@@ -80,38 +80,36 @@ pub(crate) fn survey(
         devices.push(storage.stat(path).map_or(0, |stat| stat.device));
         match storage.list(path) {
             Ok(entries) => {
-                let (own, found) = split_entries(path, entries);
-                emit(dir, SurveyEvent::Begun { usage: own, logs: found.len() });
-                logs.extend(found.into_iter().map(|entry| (dir, entry)));
+                let (top_level, sub_dirs) = split_entries(path, entries);
+                emit(dir, UsageEvent::Listed { usage: top_level, sub_dir_count: sub_dirs.len() });
+                logs.extend(sub_dirs.into_iter().map(|entry| (dir, entry)));
             }
-            Err(error) => emit(dir, SurveyEvent::Failed(error.file_error())),
+            Err(error) => emit(dir, UsageEvent::Failed(error.to_file_error())),
         }
     }
-    let is_free = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Free));
+    let is_unlocked = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Free));
     // Read no file content while a broker is running.
-    let may_read = dirs.iter().all(is_free);
-    let cleaned: Vec<Option<BTreeSet<TopicPartition>>> =
-        dirs.iter().map(|dir| may_read.then(|| compacted(storage, dir)).flatten()).collect();
-    let on: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
-    let volumes = Volumes::of(on.iter().map(Option::as_ref), None);
+    let may_read = dirs.iter().all(is_unlocked);
+    let compacted: Vec<Option<BTreeSet<TopicPartition>>> =
+        dirs.iter().map(|dir| if may_read { compacted_partitions(storage, dir) } else { None }).collect();
+    let dir_volumes: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
+    let volumes = VolumeScheduler::new(dir_volumes.iter().map(Option::as_ref), None);
     // A stopped survey has already emitted its partial results.
-    let _ = volumes.map_logs(&logs, |dir, entry| {
+    let _ = volumes.map_partitions(&logs, |dir, entry| {
         if stop.load(Ordering::Relaxed) {
             return Err(());
         }
-        let (Some(path), Some(device)) = (dirs.get(dir), devices.get(dir)) else {
-            return Ok(());
-        };
-        let cleaned = cleaned.get(dir).and_then(Option::as_ref);
+        let (Some(path), Some(device)) = (dirs.get(dir), devices.get(dir)) else { return Ok(()) };
+        let compacted = compacted.get(dir).and_then(Option::as_ref);
         let is_wanted = || !stop.load(Ordering::Relaxed);
-        let usage = measure_dir(storage, path, entry, *device, cleaned, &is_wanted, now);
-        emit(dir, SurveyEvent::Log(Box::new(usage)));
+        let usage = measure_dir(storage, path, entry, *device, compacted, &is_wanted, now);
+        emit(dir, UsageEvent::Measured(Box::new(usage)));
         Ok(())
     });
 }
 
 /// Returns the partitions that the cleaner has compacted; `None` where its checkpoint cannot be read.
-fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartition>> {
+fn compacted_partitions(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartition>> {
     let bytes = match read_whole(storage, &dir.join(CLEANER_CHECKPOINT), limits::OFFSET_CHECKPOINT.bytes()) {
         Ok(bytes) => bytes,
         Err(error) if error.is_not_found() => return Some(BTreeSet::new()),
@@ -121,14 +119,14 @@ fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartitio
     Some(entries.map(|(partition, _)| partition).collect())
 }
 
-/// Runs `survey` and returns the usage of each log dir, or the reason why it cannot be listed.
+/// Runs `measure_log_dirs` and returns the usage of each log dir, or the reason why it cannot be listed.
 #[cfg(feature = "testing")]
 pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Vec<Result<DirUsage, String>> {
     let mut found: Vec<Result<DirUsage, String>> = dirs.iter().map(|_| Ok(DirUsage::default())).collect();
-    survey(storage, dirs, now, &AtomicBool::new(false), |dir, event| match (found.get_mut(dir), event) {
-        (Some(slot), SurveyEvent::Begun { usage, .. }) => *slot = Ok(usage),
-        (Some(Ok(slot)), SurveyEvent::Log(usage)) => slot.logs.push(*usage),
-        (Some(slot), SurveyEvent::Failed(cause)) => *slot = Err(cause.message),
+    measure_log_dirs(storage, dirs, now, &AtomicBool::new(false), |dir, event| match (found.get_mut(dir), event) {
+        (Some(slot), UsageEvent::Listed { usage, .. }) => *slot = Ok(usage),
+        (Some(Ok(slot)), UsageEvent::Measured(usage)) => slot.logs.push(*usage),
+        (Some(slot), UsageEvent::Failed(cause)) => *slot = Err(cause.message),
         _ => {}
     });
     for usage in found.iter_mut().flatten() {
@@ -144,46 +142,46 @@ fn split_entries(path: &Path, entries: Vec<ListedEntry>) -> (DirUsage, Vec<Liste
     let mut dirs = Vec::new();
     for entry in entries {
         let is_dir = entry.stat.kind == DiskEntryKind::Dir;
-        if is_kafka_dir(&entry) {
+        if is_kafka_sub_dir(&entry) {
             dirs.push(entry);
             continue;
         }
-        let own = OWN_FILES.contains(&entry.name.strip_suffix(".tmp").unwrap_or(&entry.name));
-        if !is_dir && own {
-            usage.own.add(of_file(&entry));
+        let is_kafka_file = KAFKA_FILES.contains(&entry.name.strip_suffix(".tmp").unwrap_or(&entry.name));
+        if !is_dir && is_kafka_file {
+            usage.own.add(file_size(&entry));
             continue;
         }
-        let size = if is_dir && entry.is_utf8 { of_tree(&path.join(&entry.name)) } else { of_file(&entry) };
+        let size = if is_dir && entry.is_utf8 { tree_size(&path.join(&entry.name)) } else { file_size(&entry) };
         usage.foreign.push(ForeignEntry { name: entry.name, usage: size, stops_startup: is_dir });
     }
     (usage, dirs)
 }
 
-pub(super) fn is_kafka_dir(entry: &ListedEntry) -> bool {
+pub(super) fn is_kafka_sub_dir(entry: &ListedEntry) -> bool {
     entry.stat.kind == DiskEntryKind::Dir && entry.is_utf8 && DirName::parse(&entry.name) != DirName::Invalid
 }
 
-fn of_file(entry: &ListedEntry) -> Usage {
+fn file_size(entry: &ListedEntry) -> Usage {
     Usage { files: 1, len: entry.stat.len, allocated: entry.stat.allocated }
 }
 
-fn of_tree(path: &Path) -> Usage {
+fn tree_size(path: &Path) -> Usage {
     let tree = tree_usage(path);
     Usage { files: tree.files, len: tree.len, allocated: tree.allocated }
 }
 
-/// Returns the kind of an index whose `.log` is missing, in a directory of the kind `of_dir`.
-fn kind_of_orphan(of_dir: UsageKind) -> UsageKind {
-    if of_dir.is_leftover() || of_dir == UsageKind::IndexCache { of_dir } else { UsageKind::OrphanIndexes }
+/// Returns the kind of an index whose `.log` is missing, in a directory of the kind `dir_kind`.
+fn orphan_index_kind(dir_kind: UsageKind) -> UsageKind {
+    if dir_kind.is_leftover() || dir_kind == UsageKind::IndexCache { dir_kind } else { UsageKind::OrphanIndexes }
 }
 
-/// Measures one subdirectory of a log dir.
+/// Measures one subdirectory of the log dir on `device`. `compacted` is `None` if no segment may be read.
 fn measure_dir(
     storage: &dyn Storage,
     log_dir: &Path,
     entry: &ListedEntry,
     device: u64,
-    cleaned: Option<&BTreeSet<TopicPartition>>,
+    compacted: Option<&BTreeSet<TopicPartition>>,
     is_wanted: &(dyn Fn() -> bool + Sync),
     now: Timestamp,
 ) -> LogUsage {
@@ -192,16 +190,18 @@ fn measure_dir(
     match storage.list(&path) {
         Ok(files) => {
             let partition = DirName::parse(&entry.name);
-            let was_never_compacted =
-                cleaned.zip(partition.partition()).is_some_and(|(cleaned, partition)| !cleaned.contains(partition));
+            let was_never_compacted = compacted
+                .zip(partition.partition())
+                .is_some_and(|(compacted, partition)| !compacted.contains(partition));
+            // Compaction leaves gaps in the offsets, so a gap means something only without it.
             if log.kind == UsageKind::Topics && was_never_compacted {
                 log.gaps = offset_gaps(storage, &path, &files, is_wanted);
             }
-            add_files(&mut log, &path, files, now);
+            add_file_usage(&mut log, &path, files, now);
         }
         // A live broker removes dirs while they are listed.
         Err(error) if error.is_not_found() => {}
-        Err(error) => log.error = Some(error.file_error()),
+        Err(error) => log.error = Some(error.to_file_error()),
     }
     log
 }
@@ -219,7 +219,7 @@ pub(super) fn empty_usage(log_dir: &Path, entry: &ListedEntry, device: u64) -> L
         holes: 0,
         written_at: None,
         written: Written::default(),
-        elsewhere: entry.stat.device != device && pool_of(&log_dir.join(&entry.name)) != pool_of(log_dir),
+        elsewhere: entry.stat.device != device && pool_id_of(&log_dir.join(&entry.name)) != pool_id_of(log_dir),
         error: None,
         gaps: GapSearch::default(),
     };
@@ -227,18 +227,19 @@ pub(super) fn empty_usage(log_dir: &Path, entry: &ListedEntry, device: u64) -> L
     log
 }
 
-pub(super) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>, now: Timestamp) {
+/// Adds the `files` of the subdirectory at `path` to its usage, each under its kind.
+pub(super) fn add_file_usage(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>, now: Timestamp) {
     let mut segments: Vec<SegmentTimes> = Vec::new();
     let mut indexes: Vec<(i64, Usage)> = Vec::new();
-    let mut created = None;
+    let mut created_at = None;
     for file in files {
         if file.stat.kind == DiskEntryKind::Dir && file.is_utf8 {
             // Kafka creates no directory here, so its content is not Kafka's.
-            log.usage.add(UsageKind::Foreign, of_tree(&path.join(&file.name)));
+            log.usage.add(UsageKind::Foreign, tree_size(&path.join(&file.name)));
             continue;
         }
         let parsed = PartitionFile::parse(&file.name);
-        let usage = of_file(&file);
+        let usage = file_size(&file);
         let written_at = Timestamp::from_ns(file.stat.mtime_ns);
         match parsed {
             PartitionFile::Segment { offset, kind: FileKind::Log } => {
@@ -255,41 +256,42 @@ pub(super) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>
                 indexes.push((offset.0, usage));
                 continue;
             }
-            PartitionFile::PartitionMetadata => created = Some(written_at),
+            PartitionFile::PartitionMetadata => created_at = Some(written_at),
             _ => {}
         }
         log.usage.add(log.kind.of_file(&parsed), usage);
     }
-    log.written = Written::of(&mut segments, created, now);
+    log.written = Written::of(&mut segments, created_at, now);
+    // `Written::of` has sorted the segments by base offset.
     for (base, usage) in indexes {
         let has_log = segments.binary_search_by_key(&base, |segment| segment.base_offset).is_ok();
-        log.usage.add(if has_log { log.kind } else { kind_of_orphan(log.kind) }, usage);
+        log.usage.add(if has_log { log.kind } else { orphan_index_kind(log.kind) }, usage);
     }
 }
 
-/// Lists the files of one subdirectory of a log dir, classified as [`survey`] does.
-pub(crate) fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
-    let of_dir = UsageKind::of_dir(&DirName::parse(name));
+/// Lists the files of one subdirectory of a log dir, classified as [`measure_log_dirs`] does.
+pub(crate) fn list_file_usage(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
+    let dir_kind = UsageKind::of_dir(&DirName::parse(name));
     let files = storage.list(&log_dir.join(name)).map_err(|error| error.message())?;
     let parsed: Vec<PartitionFile> = files.iter().map(|file| PartitionFile::parse(&file.name)).collect();
-    let bases: BTreeSet<_> = parsed.iter().filter_map(|file| file.offset_if(FileKind::Log)).collect();
+    let bases: BTreeSet<_> = parsed.iter().filter_map(|file| file.offset_of_kind(FileKind::Log)).collect();
     let usage = |(file, parsed): (ListedEntry, PartitionFile)| {
         let (kind, base_offset) = match parsed {
             PartitionFile::Segment { offset, kind } if kind.is_index() && !bases.contains(&offset) => {
-                (kind_of_orphan(of_dir), None)
+                (orphan_index_kind(dir_kind), None)
             }
-            PartitionFile::Segment { offset, .. } => (of_dir.of_file(&parsed), Some(offset.0)),
-            _ => (of_dir.of_file(&parsed), None),
+            PartitionFile::Segment { offset, .. } => (dir_kind.of_file(&parsed), Some(offset.0)),
+            _ => (dir_kind.of_file(&parsed), None),
         };
         let written_at = Timestamp::from_ns(file.stat.mtime_ns);
-        FileUsage { kind, base_offset, is_log: parsed.is_log(), usage: of_file(&file), written_at, name: file.name }
+        FileUsage { kind, base_offset, is_log: parsed.is_log(), usage: file_size(&file), written_at, name: file.name }
     };
     Ok(files.into_iter().zip(parsed).map(usage).collect())
 }
 
-/// Returns the size and the free space of the volume of `dir`.
-pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
-    let VolumeSpace { total, free_user, free_root, inodes, free_inodes, .. } = VolumeSpace::of(dir).ok()?;
+pub(crate) fn volume_space_facts(dir: &Path) -> Option<SpaceFacts> {
+    let VolumeSpace { total, free_user, free_with_reserve: free_root, inodes, free_inodes, .. } =
+        VolumeSpace::of(dir).ok()?;
     Some(SpaceFacts { total, free: free_user, free_root, inodes, free_inodes })
 }
 
@@ -298,11 +300,11 @@ pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
 pub fn volume_facts(dirs: &[PathBuf]) -> Vec<VolumeFacts> {
     let volumes: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
     let devices: Vec<u64> = volumes.iter().flatten().map(|volume| volume.device).collect();
-    let held = deleted_open_files(&devices);
-    dirs.iter().zip(&volumes).map(|(dir, volume)| facts_of(dir, volume.as_ref(), &held)).collect()
+    let deleted_open = deleted_open_files(&devices);
+    dirs.iter().zip(&volumes).map(|(dir, volume)| facts_of_dir(dir, volume.as_ref(), &deleted_open)).collect()
 }
 
-fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> VolumeFacts {
+fn facts_of_dir(dir: &Path, volume: Option<&Volume>, deleted_open: &[DeletedOpenFile]) -> VolumeFacts {
     let mut problems = Vec::new();
     if let Some(mount_point) = Volume::missing_mount(dir) {
         problems.push(DirProblem::NotMounted { mount_point });
@@ -317,19 +319,19 @@ fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> Vo
         fs_type: volume.map(|volume| volume.fs_type.clone()),
         source: volume.map(|volume| volume.source.clone()),
         options: volume.map_or_default(|volume| volume.options.clone()),
-        space: space_of(dir),
+        space: volume_space_facts(dir),
         device_bytes: volume.and_then(|volume| volume.device_bytes),
         problems,
         usage: DirUsage::default(),
-        held: volume.map_or_else(Vec::new, |volume| held_on(volume.device, held)),
+        held: volume.map_or_else(Vec::new, |volume| deleted_open_on(volume.device, deleted_open)),
     }
 }
 
 /// Sums the deleted files that each process holds open on one device, largest total first.
-fn held_on(device: u64, held: &[DeletedOpenFile]) -> Vec<OpenDeletedFiles> {
+fn deleted_open_on(device: u64, deleted_open: &[DeletedOpenFile]) -> Vec<OpenDeletedFiles> {
     let mut by_process: BTreeMap<u32, OpenDeletedFiles> = BTreeMap::new();
     // The largest file of a process comes first.
-    for file in held.iter().filter(|file| file.device == device) {
+    for file in deleted_open.iter().filter(|file| file.device == device) {
         let sum = by_process.entry(file.pid).or_insert_with(|| OpenDeletedFiles {
             pid: file.pid,
             command: file.command.clone(),
@@ -350,13 +352,13 @@ pub fn volume_samples(state_dir: &Path) -> Vec<UsedSample> {
     let Ok(text) = std::fs::read(state_dir.join(SAMPLES_FILE)) else {
         return Vec::new();
     };
-    text.split(|byte| *byte == b'\n').filter_map(|sample_line| serde_json::from_slice(sample_line).ok()).collect()
+    text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()
 }
 
-/// Stores each new sample, unless its volume has one from the last minute. `known` is the result of [`volume_samples`].
-pub(crate) fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &[UsedSample]) -> Result<(), DiskError> {
+/// Stores each new sample, unless its volume has one from the last minute. `prior` is the result of [`volume_samples`].
+pub(crate) fn save_volume_samples(state_dir: &Path, prior: &[UsedSample], new: &[UsedSample]) -> Result<(), DiskError> {
     let is_due = |sample: &&UsedSample| {
-        let of_volume = known.iter().filter(|old| old.volume == sample.volume);
+        let of_volume = prior.iter().filter(|old| old.volume == sample.volume);
         let last = of_volume.map(|old| old.at).max();
         last.is_none_or(|last| sample.at.0.saturating_sub(last.0) >= MIN_SAMPLE_INTERVAL_MS)
     };
@@ -366,16 +368,17 @@ pub(crate) fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &
     }
     create_dirs(state_dir)?;
     let path = state_dir.join(SAMPLES_FILE);
-    let long = std::fs::metadata(&path).is_ok_and(|metadata| metadata.len() > MAX_SAMPLES_LEN as u64);
-    if long {
+    let is_too_long = std::fs::metadata(&path).is_ok_and(|metadata| metadata.len() > MAX_SAMPLES_LEN as u64);
+    if is_too_long {
         let now = due.iter().map(|sample| sample.at).max().unwrap_or(Timestamp(0));
+        // Keep twice the longest window over which a growth rate is reported.
         let oldest = now.0.saturating_sub(WINDOWS_MS[1].saturating_mul(2));
-        let kept = known.iter().filter(|sample| sample.at.0 >= oldest);
+        let kept = prior.iter().filter(|sample| sample.at.0 >= oldest);
         let text: Vec<u8> = kept.chain(due).flat_map(sample_line).collect();
         return replace_synced(&path, &state_dir.join(format!("{SAMPLES_FILE}.tmp")), &text);
     }
     let text: Vec<u8> = due.into_iter().flat_map(sample_line).collect();
-    let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
+    let mut file = files::open_append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
     file.write_all(&text).map_err(DiskError::of(DiskAction::Write, &path))
 }
 
@@ -395,7 +398,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let sample = |at, volume: &str| UsedSample { at: Timestamp(at), volume: volume.to_owned(), used: 7 };
         let keep = |new: &[UsedSample]| {
-            keep_volume_samples(dir.path(), &volume_samples(dir.path()), new).unwrap();
+            save_volume_samples(dir.path(), &volume_samples(dir.path()), new).unwrap();
         };
         keep(&[sample(0, "a"), sample(0, "b")]);
         keep(&[sample(59_999, "a"), sample(60_000, "b")]);

@@ -128,8 +128,8 @@ pub fn parse_percent(text: &str) -> Result<u16, String> {
         .ok_or_else(|| "not a percentage above 0 and up to 100, such as 90%".to_owned())
 }
 
-/// Returns `hundredths` of a percent of `total`, rounded up.
-pub(crate) fn share_of(total: u64, hundredths: u16) -> u64 {
+/// Returns `hundredths` of a percent (basis points) of `total`, rounded up.
+pub(crate) fn basis_points_of(total: u64, hundredths: u16) -> u64 {
     let share = (u128::from(total) * u128::from(hundredths)).div_ceil(10_000);
     u64::try_from(share).unwrap_or(u64::MAX)
 }
@@ -153,7 +153,7 @@ pub fn parse_partition(text: &str) -> Result<TopicPartition, String> {
 }
 
 /// Checks whether `name` is that of a partition or of its topic.
-pub(crate) fn is_named(partition: &TopicPartition, name: &str) -> bool {
+pub(crate) fn is_selected_by(partition: &TopicPartition, name: &str) -> bool {
     partition.topic == name.trim_end_matches(':') || parse_partition(name).as_ref() == Ok(partition)
 }
 

@@ -8,7 +8,7 @@ use crate::terms::KafkaVersion;
 
 macro_rules! release {
     ($major:literal, $minor:literal) => {
-        Release {
+        ReleaseSettings {
             version: KafkaVersion::new($major, $minor, 0),
             text: include_str!(concat!("../../assets/broker-config/", $major, ".", $minor, ".tsv")),
             keys: OnceLock::new(),
@@ -17,7 +17,7 @@ macro_rules! release {
 }
 
 /// The releases, oldest first.
-static RELEASES: [Release; 8] = [
+static RELEASES: [ReleaseSettings; 8] = [
     release!(3, 7),
     release!(3, 8),
     release!(3, 9),
@@ -30,7 +30,7 @@ static RELEASES: [Release; 8] = [
 
 /// The type that Kafka parses a value as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Type {
+pub(crate) enum SettingType {
     Boolean,
     Short,
     Int,
@@ -44,16 +44,16 @@ pub(crate) enum Type {
 
 /// The definition of one setting.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Key {
-    pub(crate) kind: Type,
+pub(crate) struct SettingDefinition {
+    pub(crate) kind: SettingType,
     pub(crate) default: Option<&'static str>,
     /// The rules, separated by spaces: `NAME` or `NAME=ARGUMENT`.
     rules: &'static str,
 }
 
-impl Key {
+impl SettingDefinition {
     /// Returns the argument of the rule `name`, which is empty if the rule takes none.
-    pub(crate) fn rule(&self, name: &str) -> Option<&'static str> {
+    pub(crate) fn rule_argument(&self, name: &str) -> Option<&'static str> {
         self.rules.split(' ').find_map(|rule| {
             let (found, argument) = rule.split_once('=').unwrap_or((rule, ""));
             (found == name).then_some(argument)
@@ -63,13 +63,13 @@ impl Key {
 
 /// One minor release of Kafka.
 #[derive(Debug)]
-pub(crate) struct Release {
+pub(crate) struct ReleaseSettings {
     pub(crate) version: KafkaVersion,
     text: &'static str,
-    keys: OnceLock<BTreeMap<&'static str, Key>>,
+    keys: OnceLock<BTreeMap<&'static str, SettingDefinition>>,
 }
 
-impl Release {
+impl ReleaseSettings {
     /// Returns the release of `version`, or the nearest one that has a table.
     pub(crate) fn nearest(version: KafkaVersion) -> &'static Self {
         let [oldest, ..] = &RELEASES;
@@ -96,7 +96,7 @@ impl Release {
     }
 
     /// Returns the settings by name.
-    pub(crate) fn keys(&self) -> &BTreeMap<&'static str, Key> {
+    pub(crate) fn keys(&self) -> &BTreeMap<&'static str, SettingDefinition> {
         self.keys.get_or_init(|| self.text.lines().filter_map(parse_key).collect())
     }
 
@@ -106,28 +106,33 @@ impl Release {
     }
 }
 
-impl fmt::Display for Release {
+impl fmt::Display for ReleaseSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.version.major, self.version.minor)
     }
 }
 
-fn parse_key(line: &'static str) -> Option<(&'static str, Key)> {
+/// Parses a line of a table: name, type, default (`-` for none) and rules, separated by tabs.
+fn parse_key(line: &'static str) -> Option<(&'static str, SettingDefinition)> {
     let mut columns = line.split('\t');
     let name = columns.next()?;
     let kind = match columns.next()? {
-        "boolean" => Type::Boolean,
-        "short" => Type::Short,
-        "int" => Type::Int,
-        "long" => Type::Long,
-        "double" => Type::Double,
-        "string" => Type::String,
-        "password" => Type::Password,
-        "list" => Type::List,
-        "class" => Type::Class,
+        "boolean" => SettingType::Boolean,
+        "short" => SettingType::Short,
+        "int" => SettingType::Int,
+        "long" => SettingType::Long,
+        "double" => SettingType::Double,
+        "string" => SettingType::String,
+        "password" => SettingType::Password,
+        "list" => SettingType::List,
+        "class" => SettingType::Class,
         _ => return None,
     };
-    let key = Key { kind, default: Some(columns.next()?).filter(|default| *default != "-"), rules: columns.next()? };
+    let key = SettingDefinition {
+        kind,
+        default: Some(columns.next()?).filter(|default| *default != "-"),
+        rules: columns.next()?,
+    };
     Some((name, key))
 }
 
@@ -152,7 +157,7 @@ mod tests {
     #[test]
     fn a_release_without_a_table_gets_the_nearest_one() {
         for (version, nearest) in [("2.8.2", "3.7"), ("3.9.1", "3.9"), ("5.0.0", "4.4")] {
-            let release = Release::nearest(version.parse().unwrap());
+            let release = ReleaseSettings::nearest(version.parse().unwrap());
             assert_eq!(release.to_string(), nearest);
         }
     }

@@ -62,7 +62,6 @@ impl<'a> Cursor<'a> {
         self.position
     }
 
-    /// Returns how many bytes are left.
     pub(crate) fn remaining(&self) -> usize {
         self.bytes.len()
     }
@@ -210,14 +209,14 @@ impl<'a> Cursor<'a> {
 
     /// Reads a length-prefixed byte array. Null yields an empty slice.
     pub(crate) fn sized_bytes(&mut self) -> Result<&'a [u8], FormatError> {
-        match self.plain_length()? {
+        match self.nullable_i32_length()? {
             Some(length) => self.bytes(length),
             None => Ok(&[]),
         }
     }
 
     /// Reads the length of bytes or the count of an array; `None` for null.
-    pub(crate) fn plain_length(&mut self) -> Result<Option<usize>, FormatError> {
+    pub(crate) fn nullable_i32_length(&mut self) -> Result<Option<usize>, FormatError> {
         let position = self.position();
         nullable_length(self.i32()?.into(), position)
     }
@@ -282,7 +281,6 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Skips the tagged fields at the end of a struct.
     pub(crate) fn skip_tagged_fields(&mut self) -> Result<(), FormatError> {
         self.tagged_fields(|_, _| Ok(()))
     }

@@ -124,10 +124,11 @@ fn before_id(head: &str) -> Option<&str> {
     if head.contains(java::is_whitespace) {
         return None;
     }
-    let first = head.chars().next()?.len_utf8();
-    let dash = first + head.get(first..)?.find('-')?;
-    let last = head.len() - head.chars().next_back()?.len_utf8();
-    let dot = head.get(..last)?.rfind('.')?;
+    // Each `\S+` takes at least one character: before the dash, between the dash and the dot, and after the dot.
+    let first_char_end = head.chars().next()?.len_utf8();
+    let dash = first_char_end + head.get(first_char_end..)?.find('-')?;
+    let last_char_start = head.len() - head.chars().next_back()?.len_utf8();
+    let dot = head.get(..last_char_start)?.rfind('.')?;
     if dot < dash + 2 {
         return None;
     }
@@ -172,7 +173,7 @@ impl FileKind {
         matches!(self, Self::Index | Self::TimeIndex | Self::TxnIndex)
     }
 
-    fn of(name: &str) -> Option<Self> {
+    fn by_suffix(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| name.ends_with(kind.suffix()))
     }
 }
@@ -230,7 +231,7 @@ impl PartitionFile {
     }
 
     /// Returns the offset in the name of a segment file or a snapshot, if it is of the `wanted` kind.
-    pub(crate) fn offset_if(self, wanted: FileKind) -> Option<Offset> {
+    pub(crate) fn offset_of_kind(self, wanted: FileKind) -> Option<Offset> {
         match self {
             Self::Segment { offset, kind } if kind == wanted => Some(offset),
             _ => None,
@@ -271,12 +272,12 @@ impl PartitionFile {
         }
         let offset = leading_offset(name);
         if let Some(name) = name.strip_suffix(CLEANED_SUFFIX) {
-            return offset.map_or(Self::BadNumber, |offset| Self::Cleaned { offset, kind: FileKind::of(name) });
+            return offset.map_or(Self::BadNumber, |offset| Self::Cleaned { offset, kind: FileKind::by_suffix(name) });
         }
         if let Some(name) = name.strip_suffix(SWAP_SUFFIX) {
-            return offset.map_or(Self::BadNumber, |offset| Self::Swap { offset, kind: FileKind::of(name) });
+            return offset.map_or(Self::BadNumber, |offset| Self::Swap { offset, kind: FileKind::by_suffix(name) });
         }
-        if let Some(kind) = FileKind::of(name) {
+        if let Some(kind) = FileKind::by_suffix(name) {
             return offset.map_or(Self::BadNumber, |offset| Self::Segment { offset, kind });
         }
         match name {
@@ -290,6 +291,7 @@ impl PartitionFile {
 /// Parses eight decimal digits at once: it joins neighbors to pairs, and those to groups of four.
 fn eight_digits(text: [u8; 8]) -> Option<i64> {
     let digits = u64::from_be_bytes(text) ^ 0x3030_3030_3030_3030;
+    // A byte was a digit if it is now at most 9, so that adding 6 leaves its upper half zero.
     if (digits | digits.wrapping_add(0x0606_0606_0606_0606)) & 0xf0f0_f0f0_f0f0_f0f0 != 0 {
         return None;
     }
@@ -322,7 +324,9 @@ pub fn segment_file_name(offset: Offset, kind: FileKind) -> String {
     let mut digits = [b'0'; OFFSET_WIDTH];
     let mut rest = offset.0.unsigned_abs();
     let mut places = digits.iter_mut().rev();
-    while let (1.., Some(digit)) = (rest, places.next()) {
+    while rest > 0
+        && let Some(digit) = places.next()
+    {
         *digit += (rest % 10) as u8;
         rest /= 10;
     }

@@ -130,28 +130,27 @@ impl<'a> ClassicGroupValue<'a> {
         let mut reader = FlexibleReader { cursor, flexible: version >= FLEXIBLE };
         let protocol_type = reader.string()?.unwrap_or_default();
         let generation = reader.cursor.i32()?;
-        // Protocol and leader.
-        reader.string()?;
-        reader.string()?;
+        let _protocol = reader.string()?;
+        let _leader = reader.string()?;
         let current_state_timestamp =
             if version >= 2 { Some(reader.cursor.i64()?).filter(|at| *at >= 0) } else { None };
-        let members = (0..reader.count()?).map(|_| member(&mut reader, version)).collect::<Result<_, _>>()?;
+        let members = (0..reader.count()?).map(|_| read_member(&mut reader, version)).collect::<Result<_, _>>()?;
         Ok(Self { protocol_type, generation, current_state_timestamp: current_state_timestamp.map(Timestamp), members })
     }
 }
 
 /// Reads a member and returns its client id.
-fn member<'a>(reader: &mut FlexibleReader<'a>, version: i16) -> Result<&'a str, FormatError> {
-    reader.string()?;
+fn read_member<'a>(reader: &mut FlexibleReader<'a>, version: i16) -> Result<&'a str, FormatError> {
+    let _member_id = reader.string()?;
     if version >= 3 {
-        reader.string()?;
+        let _instance_id = reader.string()?;
     }
     let client_id = reader.string()?.unwrap_or_default();
-    reader.string()?;
+    let _client_host = reader.string()?;
     if version >= 1 {
-        reader.cursor.i32()?;
+        let _rebalance_timeout = reader.cursor.i32()?;
     }
-    reader.cursor.i32()?;
+    let _session_timeout = reader.cursor.i32()?;
     reader.skip_bytes()?;
     reader.skip_bytes()?;
     if reader.flexible {
@@ -177,7 +176,7 @@ impl<'a> FlexibleReader<'a> {
         let count = if self.flexible {
             usize::try_from(self.cursor.unsigned_varint()?).unwrap_or(usize::MAX).saturating_sub(1)
         } else {
-            self.cursor.plain_length()?.unwrap_or(0)
+            self.cursor.nullable_i32_length()?.unwrap_or(0)
         };
         if count > self.cursor.remaining() {
             return Err(FormatError::Torn { needed: count, available: self.cursor.remaining(), position });

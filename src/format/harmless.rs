@@ -6,13 +6,13 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use super::config_table::{Release, Type};
+use super::config_table::{ReleaseSettings, SettingType};
 
 /// Stands for a key or a value that is not shown.
 pub(crate) const HIDDEN: &str = "[hidden]";
 
 /// The harmless settings of clients, MirrorMaker 2 and `meta.properties` that no broker table has.
-const OTHER_KEYS: [&str; 22] = [
+const HARMLESS_CLIENT_KEYS: [&str; 22] = [
     "acks",
     "auto.offset.reset",
     "bootstrap.servers",
@@ -71,7 +71,7 @@ const PEM_LINE_LEN: usize = 64;
 pub(crate) fn without_secrets(line: &str) -> Cow<'_, str> {
     let mut line = Cow::Borrowed(line);
     for (before, after) in AROUND_SECRET {
-        if let Some(secret) = between(&line, before, after) {
+        if let Some(secret) = range_between(&line, before, after) {
             line.to_mut().replace_range(secret, HIDDEN);
         }
     }
@@ -84,7 +84,7 @@ pub(crate) fn without_secrets(line: &str) -> Cow<'_, str> {
 }
 
 /// Returns the range between the first `before` and the last `after`, which the secret itself may contain.
-fn between(line: &str, before: &str, after: Option<&str>) -> Option<Range<usize>> {
+fn range_between(line: &str, before: &str, after: Option<&str>) -> Option<Range<usize>> {
     // Most lines fail this test, which is several times faster than `find`.
     if !line.contains(before) {
         return None;
@@ -112,11 +112,12 @@ fn assigned_secret(line: &str) -> Option<Range<usize>> {
 
 /// Checks whether the name at the end of `text` makes its `value` a secret.
 fn is_secret(text: &str, value: &str) -> bool {
-    let plain = |byte: u8| if byte == b'_' { b'.' } else { byte.to_ascii_lowercase() };
-    let is_end = |end: &&str| text.bytes().rev().take(end.len()).map(plain).eq(end.bytes().rev());
+    let normalize = |byte: u8| if byte == b'_' { b'.' } else { byte.to_ascii_lowercase() };
+    let ends_name = |end: &&str| text.bytes().rev().take(end.len()).map(normalize).eq(end.bytes().rev());
     // A JAAS entry has a password in `user_NAME`. Kafka logs a topic of such a name without quotes after it.
     let is_user = |name: &str| name.starts_with("user_");
-    SECRET_NAMES.iter().any(is_end) || value.starts_with(['"', '\'']) && text.split([' ', '\t', '=']).any(is_user)
+    let is_jaas_password = || value.starts_with(['"', '\'']) && text.split([' ', '\t', '=']).any(is_user);
+    SECRET_NAMES.iter().any(ends_name) || is_jaas_password()
 }
 
 /// Returns the range of the logins in the URLs of a line, from the first to the last.
@@ -132,6 +133,7 @@ fn url_login(line: &str) -> Option<Range<usize>> {
     logins.reduce(|first, last| first.start..last.end)
 }
 
+/// Returns the range at the end of a line that looks like one line of a PEM key.
 fn pem_line(line: &str) -> Option<Range<usize>> {
     let body = line.trim_end_matches([' ', '\\']);
     let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/".contains(byte);
@@ -152,7 +154,7 @@ pub(crate) fn may_hold_secret(value: &str) -> bool {
 }
 
 /// Returns the key and the value as they may be shown.
-pub(crate) fn shown_setting<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a str) {
+pub(crate) fn redacted_setting<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a str) {
     let is_key_character = |c: char| c.is_ascii_alphanumeric() || "._->".contains(c);
     let kind = type_of(key);
     // A line that has lost its backslash, such as a part of a PEM key or of a JAAS entry, is read as a key.
@@ -162,30 +164,30 @@ pub(crate) fn shown_setting<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a s
     }
     let text = value.trim();
     let is_harmless = match kind {
-        Some(Type::Password) => false,
+        Some(SettingType::Password) => false,
         _ if text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false") => true,
-        Some(Type::Short | Type::Int | Type::Long | Type::Double) => {
+        Some(SettingType::Short | SettingType::Int | SettingType::Long | SettingType::Double) => {
             // A unit, as in `7d`, is a mistake that the reader must be able to see.
             let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
             text.is_empty() || (text.len() - number.len() <= 3 && number.parse::<f64>().is_ok())
         }
-        Some(Type::String | Type::List | Type::Class) => {
+        Some(SettingType::String | SettingType::List | SettingType::Class) => {
             // A URL can have a token anywhere.
             !key.split('.').any(|part| part == "url") && is_plain_text(text)
         }
-        Some(Type::Boolean) | None => false,
+        Some(SettingType::Boolean) | None => false,
     };
     (key, if is_harmless { value } else { HIDDEN })
 }
 
 /// Returns the type of a setting, which may follow a prefix such as `listener.name.internal.` or a cluster's alias.
-fn type_of(key: &str) -> Option<Type> {
+fn type_of(key: &str) -> Option<SettingType> {
     let starts = key.match_indices('.').map(|(at, _)| at + 1);
     std::iter::once(0).chain(starts).find_map(|start| {
         let (prefix, name) = key.split_at(start);
-        let of_broker = Release::all().find_map(|release| Some(release.keys().get(name)?.kind));
-        let kind = of_broker.or_else(|| OTHER_KEYS.contains(&name).then_some(Type::String))?;
-        Some(if may_hold_secret(prefix) { Type::Password } else { kind })
+        let in_broker_table = ReleaseSettings::all().find_map(|release| Some(release.keys().get(name)?.kind));
+        let kind = in_broker_table.or_else(|| HARMLESS_CLIENT_KEYS.contains(&name).then_some(SettingType::String))?;
+        Some(if may_hold_secret(prefix) { SettingType::Password } else { kind })
     })
 }
 

@@ -95,12 +95,12 @@ pub(crate) fn parse_uuid(text: &str) -> Option<Uuid> {
 }
 
 /// Returns the expression that works like Java's `Matcher.matches`, or the reason why `pattern` is invalid.
-pub(crate) fn whole_match(pattern: &str) -> Result<Regex, String> {
+pub(crate) fn whole_match_regex(pattern: &str) -> Result<Regex, String> {
     let detail = |error: fancy_regex::Error| {
         let text = error.to_string();
         text.lines().last().unwrap_or_default().to_owned()
     };
-    let pattern = unquote(pattern);
+    let pattern = escape_quoted_parts(pattern);
     // Parse it without the wrapping group first, which could balance stray parentheses.
     let tree = Expr::parse_tree(&pattern).map_err(detail)?;
     if tree.expr.has_descendant_or_self(is_unknown_to_java) {
@@ -122,7 +122,7 @@ fn is_unknown_to_java(expr: &Expr) -> bool {
 }
 
 /// Escapes the text between `\Q` and `\E`, which Java takes literally.
-pub(crate) fn unquote(pattern: &str) -> String {
+pub(crate) fn escape_quoted_parts(pattern: &str) -> String {
     let mut out = String::new();
     let mut rest = pattern;
     while let Some((before, quoted)) = rest.split_once("\\Q") {
@@ -217,8 +217,8 @@ mod tests {
     fn a_huge_group_number_is_an_error_in_every_construct() {
         for form in ["\\gN", "\\g<N>", "(?N)", "(?(N)a|b)", "(?(<N>))", "\\k<N>", "\\k<N+0>", "\\N"] {
             let pattern = format!("(a){}", form.replace('N', "8888888888888888"));
-            assert!(whole_match(&pattern).is_err(), "{pattern}");
+            assert!(whole_match_regex(&pattern).is_err(), "{pattern}");
         }
-        assert!(whole_match("(a)\\1|\\Q\\g8\\E").unwrap().is_match("\\g8").unwrap());
+        assert!(whole_match_regex("(a)\\1|\\Q\\g8\\E").unwrap().is_match("\\g8").unwrap());
     }
 }

@@ -35,7 +35,6 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<EpochEntry>, CheckpointError> {
     Ok(entries.into_iter().map(|(_, entry)| entry).collect())
 }
 
-/// Encodes a checkpoint of `entries` in their order.
 pub fn encode(entries: &[EpochEntry]) -> Vec<u8> {
     checkpoint::encode(entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start_offset)))
 }

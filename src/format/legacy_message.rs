@@ -29,6 +29,7 @@ use crate::terms::{Offset, Timestamp};
 pub(crate) const MIN_LEN: usize = 26;
 
 pub(crate) const CRC_OFFSET: usize = 12;
+/// The first byte that the checksum covers.
 pub(crate) const CHECKED_FROM: usize = 16;
 const _: () = assert!(MIN_LEN == LOG_OVERHEAD + 4 + 1 + 1 + 4 + 4);
 const _: () = assert!(MIN_LENGTH as usize == MIN_LEN - LOG_OVERHEAD);
@@ -154,8 +155,8 @@ impl<'a> MessageSet<'a> {
         let (plain, base) = match header.compression().map_err(LegacyError::UnknownCodec)? {
             Compression::None => (Cow::Borrowed(bytes), None),
             codec => {
-                let plain = unwrap(&header, codec, bytes, cap)?;
-                let base = base_of(&header, &plain)?;
+                let plain = unpack(&header, codec, bytes, cap)?;
+                let base = inner_offset_base(&header, &plain)?;
                 (Cow::Owned(plain), Some(base))
             }
         };
@@ -171,12 +172,12 @@ impl<'a> MessageSet<'a> {
 
     fn decoded(&self) -> impl Iterator<Item = Result<MessageRef<'_>, LegacyError>> {
         let header = &self.header;
-        let own = (self.base.is_none()).then(|| message(header, &self.plain, header.offset, None));
+        let own = (self.base.is_none()).then(|| decode_message(header, &self.plain, header.offset, None));
         let inner = self.base.into_iter().flat_map(move |base| {
-            split(&self.plain).map(move |inner| {
+            inner_messages(&self.plain).map(move |inner| {
                 let (inner, bytes) = inner?;
-                check_plain(&inner)?;
-                message(&inner, bytes, inner.offset.plus(base), Some(header))
+                check_uncompressed(&inner)?;
+                decode_message(&inner, bytes, inner.offset.plus(base), Some(header))
             })
         });
         own.into_iter().chain(inner)
@@ -190,14 +191,14 @@ pub fn base_offset(bytes: &[u8], cap: usize) -> Result<Offset, LegacyError> {
     if codec == Compression::None {
         return Ok(header.offset);
     }
-    let plain = unwrap(&header, codec, bytes, cap)?;
-    let base = base_of(&header, &plain)?;
-    let (first, _) = split(&plain).next().ok_or(LegacyError::NoInner)??;
-    check_plain(&first)?;
+    let plain = unpack(&header, codec, bytes, cap)?;
+    let base = inner_offset_base(&header, &plain)?;
+    let (first, _) = inner_messages(&plain).next().ok_or(LegacyError::NoInner)??;
+    check_uncompressed(&first)?;
     Ok(first.offset.plus(base))
 }
 
-fn check_plain(inner: &LegacyHeader) -> Result<(), LegacyError> {
+fn check_uncompressed(inner: &LegacyHeader) -> Result<(), LegacyError> {
     match inner.compression().map_err(LegacyError::UnknownCodec)? {
         Compression::None => Ok(()),
         _ => Err(LegacyError::InnerCompressed),
@@ -210,7 +211,7 @@ fn decode_header(bytes: &[u8]) -> Result<LegacyHeader, LegacyError> {
 }
 
 /// Returns the decompressed value of a wrapper.
-fn unwrap(header: &LegacyHeader, codec: Compression, bytes: &[u8], cap: usize) -> Result<Vec<u8>, LegacyError> {
+fn unpack(header: &LegacyHeader, codec: Compression, bytes: &[u8], cap: usize) -> Result<Vec<u8>, LegacyError> {
     let magic = header.magic;
     if !matches!(magic, 0 | 1) || codec == Compression::Zstd {
         return Err(LegacyError::Wrapper { magic, codec });
@@ -222,7 +223,7 @@ fn unwrap(header: &LegacyHeader, codec: Compression, bytes: &[u8], cap: usize) -
 }
 
 /// Splits a decompressed wrapper into complete messages.
-fn split(plain: &[u8]) -> impl Iterator<Item = Result<(LegacyHeader, &[u8]), LegacyError>> {
+fn inner_messages(plain: &[u8]) -> impl Iterator<Item = Result<(LegacyHeader, &[u8]), LegacyError>> {
     let mut rest = plain;
     std::iter::from_fn(move || {
         let [.., a, b, c, d] = *rest.first_chunk::<LOG_OVERHEAD>()?;
@@ -239,8 +240,8 @@ fn split(plain: &[u8]) -> impl Iterator<Item = Result<(LegacyHeader, &[u8]), Leg
 }
 
 /// Returns the number to add to the offsets of a wrapper's inner messages.
-fn base_of(wrapper: &LegacyHeader, plain: &[u8]) -> Result<i64, LegacyError> {
-    let (last, _) = split(plain).last().ok_or(LegacyError::NoInner)??;
+fn inner_offset_base(wrapper: &LegacyHeader, plain: &[u8]) -> Result<i64, LegacyError> {
+    let (last, _) = inner_messages(plain).last().ok_or(LegacyError::NoInner)??;
     if wrapper.magic == 0 || wrapper.offset == Offset::ZERO {
         // Some versions of librdkafka left a wrapper of magic 1 at offset 0.
         return Ok(0);
@@ -251,23 +252,24 @@ fn base_of(wrapper: &LegacyHeader, plain: &[u8]) -> Result<i64, LegacyError> {
     Ok(wrapper.offset.0.wrapping_sub(last.offset.0))
 }
 
-fn message<'a>(
+fn decode_message<'a>(
     header: &LegacyHeader,
     bytes: &'a [u8],
     offset: Offset,
     wrapper: Option<&LegacyHeader>,
 ) -> Result<MessageRef<'a>, LegacyError> {
     let (key, value) = key_and_value(header.magic, bytes)?;
-    let appended =
+    let append_time_wrapper =
         wrapper.filter(|wrapper| header.magic == 1 && wrapper.timestamp_type() == Some(TimestampType::LogAppendTime));
-    Ok(MessageRef { offset, timestamp: appended.map_or(header.timestamp, |wrapper| wrapper.timestamp), key, value })
+    let timestamp = append_time_wrapper.unwrap_or(header).timestamp;
+    Ok(MessageRef { offset, timestamp, key, value })
 }
 
 type KeyAndValue<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);
 
 fn key_and_value(magic: i8, bytes: &[u8]) -> Result<KeyAndValue<'_>, FormatError> {
     let mut cursor = Cursor::new(bytes);
-    cursor.bytes(if magic == 0 { 18 } else { 26 })?;
+    let _fixed_fields = cursor.bytes(if magic == 0 { 18 } else { 26 })?;
     Ok((nullable_bytes(&mut cursor)?, nullable_bytes(&mut cursor)?))
 }
 

@@ -11,7 +11,7 @@
 //! | text files | [`offset_checkpoint`], [`leader_epoch_checkpoint`], [`partition_metadata`], [`meta_properties`], [`clean_shutdown`], [`quorum_state`] |
 //! | file names | [`file_name`] |
 //! | KRaft | [`metadata_record`] |
-//! | groups, MirrorMaker 2 | [`group_record`], [`mirror_record`], [`connect_record`] |
+//! | internal topics | [`group_record`], [`transaction_record`], [`mirror_record`], [`connect_record`] |
 //! | primitives | [`cursor`], [`checksum`], [`compression`], [`checkpoint`], [`properties`], [`java`], [`zeros`] |
 //! | input from people and other tools | [`argument`], [`quantity`], [`text`] |
 

@@ -8,7 +8,6 @@
 //! No checksum. Nothing marks the end: a file that was not trimmed continues with zeros, or with stale entries after a
 //! truncation, and Kafka treats them all as entries. Bytes after the last whole entry are ignored.
 
-/// The size of an entry in bytes.
 pub(crate) const ENTRY_LEN: usize = 8;
 const _: () = assert!(ENTRY_LEN == 4 + 4);
 
@@ -21,7 +20,6 @@ pub struct OffsetEntry {
 }
 
 impl OffsetEntry {
-    /// Appends the entry's 8 bytes to `out`.
     pub fn encode_into(self, out: &mut Vec<u8>) {
         out.extend(self.relative_offset.to_be_bytes());
         out.extend(self.position.to_be_bytes());
@@ -42,7 +40,6 @@ pub fn decode(bytes: &[u8]) -> impl DoubleEndedIterator<Item = OffsetEntry> + Cl
     entries.iter().copied().filter_map(OffsetEntry::from_bytes)
 }
 
-/// Encodes `entries` in the given order, 8 bytes each.
 pub fn encode(entries: &[OffsetEntry]) -> Vec<u8> {
     let mut out = Vec::with_capacity(entries.len().saturating_mul(ENTRY_LEN));
     for entry in entries {

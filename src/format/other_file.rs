@@ -1,4 +1,4 @@
-//! Recognizes a file that is not Kafka's.
+//! Recognizes the files that fill a broker's volume but are not Kafka's data: heap dumps, core files and old logs.
 
 /// This many bytes identify a crash dump. In an ELF file, the last two are its type, which is 4 for a core file.
 pub(crate) const CRASH_DUMP_HEADER_LEN: usize = 18;
@@ -15,15 +15,15 @@ pub(crate) enum OtherFileKind {
 }
 
 impl OtherFileKind {
-    pub(crate) fn of(name: &str) -> Self {
+    pub(crate) fn from_file_name(name: &str) -> Self {
         let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
-        let plain = name.strip_suffix(".gz");
-        let rotation = plain.unwrap_or(name).rsplit_once(".log");
-        let is_rotated = rotation.is_some_and(|(_, rest)| {
-            plain.is_some() && rest.is_empty() || rest.strip_prefix(['.', '-']).is_some_and(is_number)
+        let without_gz = name.strip_suffix(".gz").unwrap_or(name);
+        let is_compressed = without_gz != name;
+        let is_rotated = without_gz.rsplit_once(".log").is_some_and(|(_, after_log)| {
+            (is_compressed && after_log.is_empty()) || after_log.strip_prefix(['.', '-']).is_some_and(is_number)
         });
         let pid = name.strip_prefix("core.");
-        if plain.unwrap_or(name).strip_suffix(".hprof").is_some() {
+        if without_gz.strip_suffix(".hprof").is_some() {
             Self::HeapDump
         } else if name.starts_with("hs_err_pid") || name == "core" || pid.is_some_and(is_number) {
             Self::CoreDump
@@ -71,7 +71,7 @@ mod tests {
             ("core.rs", Unknown),
             ("notes.txt", Unknown),
         ] {
-            assert_eq!(OtherFileKind::of(name), kind, "{name}");
+            assert_eq!(OtherFileKind::from_file_name(name), kind, "{name}");
         }
     }
 }

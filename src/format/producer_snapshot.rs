@@ -24,7 +24,6 @@ use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 /// The version that releases since 0.11 write and read.
 pub(crate) const VERSION: i16 = 1;
-/// The size of an entry in bytes.
 pub(crate) const ENTRY_LEN: usize = 46;
 /// Bytes before the first entry.
 pub(crate) const HEADER_LEN: usize = 10;

@@ -23,7 +23,6 @@ pub struct Property {
     pub line: usize,
 }
 
-/// The properties of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Properties {
     /// The properties in file order. Of two with the same key, the later one wins.
@@ -41,7 +40,7 @@ pub struct MalformedEscape {
 impl Properties {
     pub fn parse(bytes: &[u8]) -> Result<Self, MalformedEscape> {
         let mut entries = vec![];
-        let mut reader = LineReader { bytes: bytes.iter().copied().peekable(), line: 1, was_pair: false };
+        let mut reader = LineReader { bytes: bytes.iter().copied().peekable(), line: 1, was_crlf: false };
         while let Some((line, text)) = reader.next_line() {
             let (key, value) = split(&text);
             let convert = |part| unescape(part).ok_or(MalformedEscape { line });
@@ -78,25 +77,25 @@ fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\x0c')
 }
 
-/// Joins natural lines to logical ones and skips comments.
+/// Joins the file's lines (natural lines) to one logical line for each property, as Java's `LineReader` does.
 struct LineReader<'a> {
     bytes: std::iter::Peekable<std::iter::Copied<std::slice::Iter<'a, u8>>>,
     line: usize,
     /// Whether the last byte read was a `\r` with a line feed after it. Java checks for the end of input between the
     /// two.
-    was_pair: bool,
+    was_crlf: bool,
 }
 
 impl LineReader<'_> {
     /// Reads a byte; `\r\n` is read as `\n`.
     fn next_byte(&mut self) -> Option<u8> {
         let byte = self.bytes.next()?;
-        self.was_pair = false;
+        self.was_crlf = false;
         match byte {
             b'\n' => self.line += 1,
             b'\r' => {
                 self.line += 1;
-                self.was_pair = self.bytes.next_if_eq(&b'\n').is_some();
+                self.was_crlf = self.bytes.next_if_eq(&b'\n').is_some();
                 return Some(b'\n');
             }
             _ => {}
@@ -107,16 +106,17 @@ impl LineReader<'_> {
     /// Returns the next logical line that is neither blank nor a comment, and the number of its first natural line.
     fn next_line(&mut self) -> Option<(usize, Vec<u8>)> {
         let mut text: Vec<u8> = vec![];
-        let mut start = self.line;
+        let mut first_line = self.line;
         let mut skips_blanks = true;
-        let mut continued = false;
-        let mut escaped = false;
+        let mut is_continuation = false;
+        let mut after_backslash = false;
         while let Some(byte) = self.next_byte() {
-            if skips_blanks && (is_blank(byte) || byte == b'\n' && !continued) {
+            // An empty line after a backslash is not skipped, because it ends the property.
+            if skips_blanks && (is_blank(byte) || (byte == b'\n' && !is_continuation)) {
                 continue;
             }
             skips_blanks = false;
-            continued = false;
+            is_continuation = false;
             if text.is_empty() && matches!(byte, b'#' | b'!') {
                 while self.next_byte().is_some_and(|byte| byte != b'\n') {}
                 skips_blanks = true;
@@ -124,38 +124,39 @@ impl LineReader<'_> {
             }
             if byte != b'\n' {
                 if text.is_empty() {
-                    start = self.line;
+                    first_line = self.line;
                 }
                 text.push(byte);
-                escaped = byte == b'\\' && !escaped;
+                after_backslash = byte == b'\\' && !after_backslash;
             } else if text.is_empty() {
                 skips_blanks = true;
-            } else if escaped && (self.was_pair || self.bytes.peek().is_some()) {
+            } else if after_backslash && (self.was_crlf || self.bytes.peek().is_some()) {
+                // A backslash continues the line, unless the input ends here.
                 text.pop();
                 skips_blanks = true;
-                continued = true;
-                escaped = false;
+                is_continuation = true;
+                after_backslash = false;
             } else {
                 break;
             }
         }
-        if escaped {
+        if after_backslash {
             text.pop();
         } else if text.is_empty() {
             return None;
         }
-        Some((start, text))
+        Some((first_line, text))
     }
 }
 
 /// Splits a logical line into key and value, both still escaped.
 fn split(line: &[u8]) -> (&[u8], &[u8]) {
-    let mut escaped = false;
+    let mut after_backslash = false;
     let end = line.iter().position(|byte| {
-        if !escaped && (is_blank(*byte) || matches!(byte, b'=' | b':')) {
+        if !after_backslash && (is_blank(*byte) || matches!(byte, b'=' | b':')) {
             return true;
         }
-        escaped = *byte == b'\\' && !escaped;
+        after_backslash = *byte == b'\\' && !after_backslash;
         false
     });
     let (key, rest) = line.split_at(end.unwrap_or(line.len()));

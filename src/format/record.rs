@@ -72,7 +72,7 @@ impl<'a> Record<'a> {
     /// Returns the headers in order, each with a key of any bytes.
     pub fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
         let mut cursor = Cursor::new(self.headers);
-        (0..self.header_count).map_while(move |_| header(&mut cursor).ok())
+        (0..self.header_count).map_while(move |_| read_header(&mut cursor).ok())
     }
 }
 
@@ -93,14 +93,14 @@ pub fn plain_records<'a>(header: &BatchHeader, payload: &'a [u8], cap: usize) ->
 pub struct Records<'a> {
     cursor: Cursor<'a>,
     header: BatchHeader,
-    read: i32,
+    decoded_count: i32,
     failed: bool,
 }
 
 impl<'a> Records<'a> {
     /// Iterates over `plain`, the result of [`plain_records`] for the batch of `header`.
     pub fn new(header: &BatchHeader, plain: &'a [u8]) -> Self {
-        Self { cursor: Cursor::new(plain), header: *header, read: 0, failed: false }
+        Self { cursor: Cursor::new(plain), header: *header, decoded_count: 0, failed: false }
     }
 
     /// Returns the position after the last record that was read.
@@ -114,9 +114,9 @@ impl<'a> Records<'a> {
         if count < 0 {
             return Err(RecordError::NegativeCount { count });
         }
-        let record = decode(&mut self.cursor, &self.header, self.read)?;
-        self.read += 1;
-        if self.read == count && !self.cursor.is_empty() {
+        let record = decode(&mut self.cursor, &self.header, self.decoded_count)?;
+        self.decoded_count += 1;
+        if self.decoded_count == count && !self.cursor.is_empty() {
             return Err(RecordError::TrailingBytes { count: self.cursor.remaining() });
         }
         Ok(record)
@@ -128,7 +128,7 @@ impl<'a> Iterator for Records<'a> {
 
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
-        let done = self.header.records_count >= 0 && self.read >= self.header.records_count;
+        let done = self.header.records_count >= 0 && self.decoded_count >= self.header.records_count;
         if self.failed || done {
             return None;
         }
@@ -182,7 +182,7 @@ fn decode_body<'a>(body: &mut Cursor<'a>, batch: &BatchHeader) -> Result<Record<
         usize::try_from(count).ok().filter(|count| *count <= body.remaining()).ok_or(BodyError::HeaderCount(count))?;
     let headers = body.rest();
     for _ in 0..header_count {
-        header(body)?;
+        read_header(body)?;
     }
     Ok(Record {
         attributes,
@@ -199,7 +199,7 @@ fn decode_body<'a>(body: &mut Cursor<'a>, batch: &BatchHeader) -> Result<Record<
     })
 }
 
-fn header<'a>(cursor: &mut Cursor<'a>) -> Result<(&'a [u8], Option<&'a [u8]>), FormatError> {
+fn read_header<'a>(cursor: &mut Cursor<'a>) -> Result<(&'a [u8], Option<&'a [u8]>), FormatError> {
     let position = cursor.position();
     let length = cursor.varint()?;
     let length =

@@ -28,6 +28,7 @@ pub const HEADER_LEN: usize = 61;
 pub const MAGIC: i8 = 2;
 
 pub(crate) const CRC_OFFSET: usize = 17;
+/// The first byte that the checksum covers.
 pub(crate) const CHECKED_FROM: usize = 21;
 const _: () = assert!(CHECKED_FROM + 2 + 4 + 8 + 8 + 8 + 2 + 4 + 4 == HEADER_LEN);
 

@@ -17,6 +17,8 @@ use super::leader_epoch_checkpoint::EpochEntry;
 use crate::terms::{LeaderEpoch, Offset, Order, Uuid};
 
 pub(crate) const REMOTE_METADATA_TOPIC: &str = "__remote_log_metadata";
+const NEW_SEGMENT: u32 = 0;
+const TOPIC_DELETED: u32 = 2;
 
 /// A partition, named by its topic id and its number.
 pub(crate) type PartitionId = (Uuid, i32);
@@ -50,39 +52,39 @@ pub(crate) enum RemoteEvent {
 /// Decodes the value of a record.
 pub(crate) fn decode(value: &[u8]) -> Result<(PartitionId, RemoteEvent), FormatError> {
     let mut cursor = Cursor::new(value);
-    number_in(&mut cursor, 1..=1)?;
-    let kind = number_in(&mut cursor, 0..=2)?;
-    number_in(&mut cursor, 0..=0)?;
-    cursor.compact_string()?;
+    let _frame_version = read_varint_in(&mut cursor, 1..=1)?;
+    let kind = read_varint_in(&mut cursor, 0..=2)?;
+    let _version = read_varint_in(&mut cursor, 0..=0)?;
+    let _topic = cursor.compact_string()?;
     let partition = (cursor.uuid()?, cursor.i32()?);
     cursor.skip_tagged_fields()?;
-    if kind == 2 {
+    if kind == TOPIC_DELETED {
         return Ok((partition, RemoteEvent::PartitionDeleted));
     }
     let id = cursor.uuid()?;
     cursor.skip_tagged_fields()?;
-    let event = if kind == 0 {
-        let segment = segment(&mut cursor)?;
-        RemoteEvent::Added(id, segment, state(&mut cursor)?)
+    let event = if kind == NEW_SEGMENT {
+        let segment = read_segment(&mut cursor)?;
+        RemoteEvent::Added(id, segment, read_state(&mut cursor)?)
     } else {
         let _broker = cursor.i32()?;
         let _time = cursor.i64()?;
-        RemoteEvent::Changed(id, state(&mut cursor)?)
+        RemoteEvent::Changed(id, read_state(&mut cursor)?)
     };
     cursor.skip_tagged_fields()?;
     cursor.expect_end()?;
     Ok((partition, event))
 }
 
-fn number_in(cursor: &mut Cursor<'_>, known: std::ops::RangeInclusive<u32>) -> Result<u32, FormatError> {
+fn read_varint_in(cursor: &mut Cursor<'_>, allowed: std::ops::RangeInclusive<u32>) -> Result<u32, FormatError> {
     let position = cursor.position();
     match cursor.unsigned_varint()? {
-        number if known.contains(&number) => Ok(number),
+        number if allowed.contains(&number) => Ok(number),
         other => Err(FormatError::UnknownVersion { version: other.cast_signed(), position }),
     }
 }
 
-fn segment(cursor: &mut Cursor<'_>) -> Result<RemoteSegment, FormatError> {
+fn read_segment(cursor: &mut Cursor<'_>) -> Result<RemoteSegment, FormatError> {
     let base_offset = Offset(cursor.i64()?);
     let last_offset = cursor.i64()?;
     let _broker = cursor.i32()?;
@@ -99,9 +101,9 @@ fn segment(cursor: &mut Cursor<'_>) -> Result<RemoteSegment, FormatError> {
 }
 
 /// Skips the custom metadata, and reads the state after it.
-fn state(cursor: &mut Cursor<'_>) -> Result<RemoteState, FormatError> {
+fn read_state(cursor: &mut Cursor<'_>) -> Result<RemoteState, FormatError> {
     cursor.compact_nullable_chunks::<1>()?;
-    Ok(match number_in(cursor, 0..=3)? {
+    Ok(match read_varint_in(cursor, 0..=3)? {
         0 => RemoteState::Copying,
         1 => RemoteState::Copied,
         _ => RemoteState::Deleted,

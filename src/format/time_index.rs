@@ -9,7 +9,6 @@
 
 use crate::terms::Timestamp;
 
-/// The size of an entry in bytes.
 pub(crate) const ENTRY_LEN: usize = 12;
 const _: () = assert!(ENTRY_LEN == 8 + 4);
 
@@ -22,7 +21,6 @@ pub struct TimeEntry {
 }
 
 impl TimeEntry {
-    /// Appends the entry's 12 bytes to `out`.
     pub fn encode_into(self, out: &mut Vec<u8>) {
         out.extend(self.timestamp.0.to_be_bytes());
         out.extend(self.relative_offset.to_be_bytes());
@@ -43,7 +41,6 @@ pub fn decode(bytes: &[u8]) -> impl DoubleEndedIterator<Item = TimeEntry> + Clon
     entries.iter().filter_map(TimeEntry::from_bytes)
 }
 
-/// Encodes `entries` in the given order, 12 bytes each.
 pub fn encode(entries: &[TimeEntry]) -> Vec<u8> {
     let mut out = Vec::with_capacity(entries.len().saturating_mul(ENTRY_LEN));
     for entry in entries {

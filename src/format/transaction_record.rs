@@ -71,35 +71,35 @@ impl<'a> TransactionValue<'a> {
     pub(crate) fn decode(value: &'a [u8]) -> Option<Self> {
         let mut cursor = Cursor::new(value);
         let flexible = cursor.version(1).ok()? == 1;
-        let mut from = FlexibleReader { cursor, flexible };
+        let mut reader = FlexibleReader { cursor, flexible };
         Some(Self {
-            producer_id: from.cursor.i64().ok()?,
-            producer_epoch: from.cursor.i16().ok()?,
-            timeout_ms: from.cursor.i32().ok()?,
-            state: STATES.get(usize::try_from(from.cursor.i8().ok()?).ok()?)?,
-            partitions: partitions(&mut from).ok()?,
-            update_timestamp: Timestamp(from.cursor.i64().ok()?),
-            start_timestamp: Timestamp(from.cursor.i64().ok()?),
-            tagged: if flexible { tagged(&mut from.cursor).ok()? } else { Vec::new() },
+            producer_id: reader.cursor.i64().ok()?,
+            producer_epoch: reader.cursor.i16().ok()?,
+            timeout_ms: reader.cursor.i32().ok()?,
+            state: STATES.get(usize::try_from(reader.cursor.i8().ok()?).ok()?)?,
+            partitions: read_partitions(&mut reader).ok()?,
+            update_timestamp: Timestamp(reader.cursor.i64().ok()?),
+            start_timestamp: Timestamp(reader.cursor.i64().ok()?),
+            tagged: if flexible { read_tagged_fields(&mut reader.cursor).ok()? } else { Vec::new() },
         })
     }
 }
 
-fn partitions<'a>(from: &mut FlexibleReader<'a>) -> Result<Vec<(&'a str, i32)>, FormatError> {
+fn read_partitions<'a>(reader: &mut FlexibleReader<'a>) -> Result<Vec<(&'a str, i32)>, FormatError> {
     let mut partitions = Vec::new();
-    for _ in 0..from.count()? {
-        let topic = from.string()?.unwrap_or_default();
-        for _ in 0..from.count()? {
-            partitions.push((topic, from.cursor.i32()?));
+    for _ in 0..reader.count()? {
+        let topic = reader.string()?.unwrap_or_default();
+        for _ in 0..reader.count()? {
+            partitions.push((topic, reader.cursor.i32()?));
         }
-        if from.flexible {
-            from.cursor.skip_tagged_fields()?;
+        if reader.flexible {
+            reader.cursor.skip_tagged_fields()?;
         }
     }
     Ok(partitions)
 }
 
-fn tagged(cursor: &mut Cursor<'_>) -> Result<Vec<(&'static str, i64)>, FormatError> {
+fn read_tagged_fields(cursor: &mut Cursor<'_>) -> Result<Vec<(&'static str, i64)>, FormatError> {
     let mut fields = BTreeMap::new();
     cursor.tagged_fields(|tag, field| {
         let named = match tag {

@@ -12,7 +12,6 @@
 
 use crate::terms::{Offset, ProducerId};
 
-/// The size of an entry in bytes.
 pub const ENTRY_LEN: usize = 34;
 /// The version that every release writes.
 pub(crate) const VERSION: i16 = 0;
@@ -36,7 +35,6 @@ impl AbortedTxn {
         i16::from(high.cast_signed())
     }
 
-    /// Appends the entry's 34 bytes to `out`.
     pub fn encode_into(self, out: &mut Vec<u8>) {
         out.extend(self.version.to_be_bytes());
         out.extend(self.producer_id.0.to_be_bytes());
@@ -67,7 +65,6 @@ pub fn decode(bytes: &[u8]) -> impl DoubleEndedIterator<Item = AbortedTxn> + Clo
     entries.iter().filter_map(AbortedTxn::from_bytes)
 }
 
-/// Encodes `entries` in the given order, 34 bytes each.
 pub fn encode(entries: &[AbortedTxn]) -> Vec<u8> {
     let mut out = Vec::with_capacity(entries.len().saturating_mul(ENTRY_LEN));
     for entry in entries {

@@ -55,7 +55,6 @@ pub(crate) struct ConfigZnode {
     pub(crate) config: BTreeMap<String, String>,
 }
 
-/// The znodes of one topic.
 #[derive(Debug)]
 pub(crate) struct TopicZnodes {
     pub(crate) assignment: AssignmentZnode,
@@ -64,7 +63,6 @@ pub(crate) struct TopicZnodes {
     pub(crate) states: BTreeMap<i32, PartitionStateZnode>,
 }
 
-/// The znodes of one cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Znodes {
     /// `None` if no broker has ever used this ZooKeeper and chroot, or if their data is lost.

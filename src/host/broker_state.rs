@@ -1,8 +1,6 @@
-//! Decides whether the broker is running. This is the only rule for that: every other form of the broker's state is
-//! derived from [`HostBrokerState`] here.
+//! Decides whether the broker is running. Every other form of the broker's state is derived from [`HostBrokerState`].
 //!
-//! A `BrokerCandidate` is a broker's configuration as krescue found it. A job is the krescue process that applies a
-//! repair plan. It takes the same locks as Kafka, so it also counts as a user of the log dirs.
+//! A job is the krescue process that applies a repair plan. It takes the same locks as Kafka, so it counts as running.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -29,17 +27,18 @@ pub(crate) enum HostBrokerState {
     Running {
         pid: Option<u32>,
         /// The evidence, as a clause: `/d1 is locked by process 812`.
-        how: String,
-        locked: Vec<PathBuf>,
+        evidence: String,
+        locked_dirs: Vec<PathBuf>,
     },
     /// A lock could not be checked. This is treated as if the broker were running.
-    Unknown { why: String },
+    Unknown { reason: String },
 }
 
 impl HostBrokerState {
-    /// Checks whether a running broker does not serve `dir`. Kafka releases the lock of a log dir that it takes offline.
+    /// Checks whether a running broker has taken `dir` offline. Kafka then releases its lock, and keeps the others.
     pub(crate) fn is_offline(&self, dir: &Path) -> bool {
-        matches!(self, Self::Running { locked, .. } if !locked.is_empty() && locked.iter().all(|locked_dir| locked_dir != dir))
+        let Self::Running { locked_dirs, .. } = self else { return false };
+        !locked_dirs.is_empty() && locked_dirs.iter().all(|locked_dir| locked_dir != dir)
     }
 
     /// Returns the value for JSON: `down`, `running` or `unknown`.
@@ -67,7 +66,7 @@ impl HostBrokerState {
     }
 
     /// Returns how the engine may read. Unless the broker is known to be stopped, reads are rate-limited.
-    pub(crate) fn beside(&self, context: &Context) -> LogDirUse {
+    pub(crate) fn log_dir_use(&self, context: &Context) -> LogDirUse {
         match self {
             Self::Down => LogDirUse::NoBroker,
             Self::Running { .. } | Self::Unknown { .. } => {
@@ -81,7 +80,7 @@ impl HostBrokerState {
         match self {
             Self::Down => facts::BrokerRunState::Down,
             Self::Running { pid, .. } => facts::BrokerRunState::Running { pid: *pid },
-            Self::Unknown { why } => facts::BrokerRunState::Unknown { why: why.clone() },
+            Self::Unknown { reason } => facts::BrokerRunState::Unknown { why: reason.clone() },
         }
     }
 }
@@ -101,20 +100,20 @@ pub(crate) fn wait_for_job_exit(candidate: &BrokerCandidate) {
 /// lock on any log dir, a broker process configured with one of them, and a file that is open for writing.
 pub(crate) fn broker_state_of(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> HostBrokerState {
     let mut locked = Vec::new();
-    let mut holder = None;
-    let mut unknown = None;
+    let mut holder_pid = None;
+    let mut lock_error = None;
     for dir in log_dirs {
         match lock_state(dir) {
             Ok(LockState::Free) => {}
             Ok(LockState::Held { pid }) => {
-                holder = holder.or(pid);
+                holder_pid = holder_pid.or(pid);
                 locked.push(dir.clone());
             }
-            Err(error) => unknown = unknown.or_else(|| Some(error.message())),
+            Err(error) => lock_error = lock_error.or_else(|| Some(error.message())),
         }
     }
     if let Some(dir) = locked.first() {
-        let who = match holder {
+        let who = match holder_pid {
             Some(pid) => format!("process {pid}"),
             None => "an unknown process (a krescue job, or a process in a container)".to_owned(),
         };
@@ -123,11 +122,11 @@ pub(crate) fn broker_state_of(candidate: &BrokerCandidate, log_dirs: &[PathBuf])
         if is_dedicated_controller(&candidate.broker) {
             locked = log_dirs.to_vec();
         }
-        return HostBrokerState::Running { pid: holder, how, locked };
+        return HostBrokerState::Running { pid: holder_pid, evidence: how, locked_dirs: locked };
     }
-    if let Some(pid) = process_of(candidate, log_dirs) {
+    if let Some(pid) = configured_broker_pid(candidate, log_dirs) {
         let how = format!("process {pid} is the broker for these log dirs");
-        return HostBrokerState::Running { pid: Some(pid), how, locked };
+        return HostBrokerState::Running { pid: Some(pid), evidence: how, locked_dirs: locked };
     }
     // A container's entry script writes to the log dirs when it formats them, but is not a running broker. Docker or
     // Podman reports that state as a pending start.
@@ -135,24 +134,25 @@ pub(crate) fn broker_state_of(candidate: &BrokerCandidate, log_dirs: &[PathBuf])
     let is_entry_script = |pid| container.as_ref().is_some_and(|launch| launch.is_in_entry_script(pid));
     if let Some(writer) = writers_in(log_dirs).into_iter().find(|writer| !is_entry_script(writer.pid)) {
         let how = format!("process {} ({}) has {} open for writing", writer.pid, writer.command, writer.file.display());
-        return HostBrokerState::Running { pid: Some(writer.pid), how, locked };
+        return HostBrokerState::Running { pid: Some(writer.pid), evidence: how, locked_dirs: locked };
     }
-    unknown.map_or(HostBrokerState::Down, |why| HostBrokerState::Unknown { why })
+    lock_error.map_or(HostBrokerState::Down, |why| HostBrokerState::Unknown { reason: why })
 }
 
 /// Returns the broker process whose configuration names one of the log dirs. Processes are not searched if only
 /// `--log-dirs` was given.
-fn process_of(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> Option<u32> {
+fn configured_broker_pid(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> Option<u32> {
     candidate.broker.path.as_ref()?;
-    let ours = super::candidate::real_paths(log_dirs);
-    let running = Launches::of_processes(Path::new("/")).found.into_iter();
+    let our_dirs = super::candidate::real_paths(log_dirs);
+    let running = Launches::find_running(Path::new("/")).found.into_iter();
     running
-        .filter_map(|launch| launch.candidate(BrokerConfig::read_leniently_in).ok())
-        .find(|theirs| {
+        .filter_map(|launch| launch.read_candidate(BrokerConfig::read_leniently).ok())
+        .find(|other| {
             // After an edit of `log.dirs`, the running broker has none of the dirs that its configuration names.
+            // So compare the configured lists too, unless `--log-dirs` has replaced ours.
             let has_same_config =
-                candidate.has_configured_log_dirs() && theirs.broker.log_dirs.value == candidate.broker.log_dirs.value;
-            has_same_config || !theirs.real_log_dirs().is_disjoint(&ours)
+                candidate.has_configured_log_dirs() && other.broker.log_dirs.value == candidate.broker.log_dirs.value;
+            has_same_config || !other.real_log_dirs().is_disjoint(&our_dirs)
         })?
         .pid
 }

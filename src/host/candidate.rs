@@ -37,7 +37,7 @@ pub(crate) struct BrokerCandidate {
 impl BrokerCandidate {
     /// Returns the node id from the configuration, or else from the `identity` of the log dirs.
     pub(crate) fn node_id(&self, identity: &super::BrokerIdentity) -> Option<i32> {
-        self.broker.id().or(identity.node_id)
+        self.broker.node_id().or(identity.node_id)
     }
 
     pub(crate) fn new(found_by: impl Into<String>, broker: BrokerConfig) -> Self {
@@ -53,12 +53,12 @@ impl BrokerCandidate {
     ///
     /// If one of `log_dirs` is a configured log dir, all configured log dirs are included, because a broker that uses
     /// one uses all. Copies of log dirs do not pull in the originals.
-    pub(crate) fn guarded(&self, log_dirs: &[PathBuf]) -> Vec<PathBuf> {
+    pub(crate) fn guarded_dirs(&self, log_dirs: &[PathBuf]) -> Vec<PathBuf> {
         let mut guarded = log_dirs.to_vec();
-        let named = real_paths(log_dirs);
-        let is_named = |dir: &PathBuf| named.contains(&real_path(dir));
-        if self.replaced_log_dirs.iter().any(is_named) {
-            let others = self.replaced_log_dirs.iter().filter(|dir| !is_named(dir));
+        let changed = real_paths(log_dirs);
+        let is_changed = |dir: &PathBuf| changed.contains(&real_path(dir));
+        if self.replaced_log_dirs.iter().any(is_changed) {
+            let others = self.replaced_log_dirs.iter().filter(|dir| !is_changed(dir));
             guarded.extend(others.cloned());
         }
         // A broker may hold the lock of a dir that this user cannot open.
@@ -84,7 +84,7 @@ impl BrokerCandidate {
 
     /// Returns a label for a list of brokers: the node id and the configuration, or else the log dirs.
     pub(crate) fn label(&self) -> String {
-        let node = self.broker.id().map_or_else(|| "unknown broker".to_owned(), |id| format!("broker {id}"));
+        let node = self.broker.node_id().map_or_else(|| "unknown broker".to_owned(), |id| format!("broker {id}"));
         match &self.broker.path {
             Some(path) => format!("{node}, {}", path.display()),
             None => self.log_dirs_text(),
@@ -101,18 +101,15 @@ impl BrokerCandidate {
     }
 
     /// Checks whether one of the log dirs has a `meta.properties`, or cannot be inspected.
-    pub(crate) fn was_used(&self) -> bool {
-        self.broker.all_dirs().any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
+    pub(crate) fn has_used_log_dir(&self) -> bool {
+        self.broker.log_and_metadata_dirs().any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
     }
 
     /// Returns whether krescue runs as the owner of the broker's `meta.properties`. Kafka then meets the same errors.
     pub(super) fn runs_as_broker_user(&self) -> bool {
         let user = nix::unistd::geteuid().as_raw();
-        let mut dirs = self.broker.log_dirs.value.iter();
-        dirs.any(|dir| {
-            unless_hung(dir, |dir| fs::metadata(dir.join(META_PROPERTIES)).ok().map(|file| file.uid()))
-                == Some(Some(user))
-        })
+        let meta_owner = |dir: &Path| fs::metadata(dir.join(META_PROPERTIES)).ok().map(|file| file.uid());
+        self.broker.log_dirs.value.iter().any(|dir| unless_hung(dir, meta_owner).flatten() == Some(user))
     }
 
     /// Returns the log dirs that krescue may not list although the broker may be using them.
@@ -130,8 +127,8 @@ impl BrokerCandidate {
 
     /// Returns the metadata log in the metadata log dir, or else in one of `log_dirs`.
     pub(super) fn metadata_log_among(&self, log_dirs: &[PathBuf]) -> Option<PathBuf> {
-        let own = if self.has_configured_log_dirs() { self.broker.metadata_dir() } else { None };
-        own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| is_answering_dir(dir))
+        let configured = if self.has_configured_log_dirs() { self.broker.metadata_dir() } else { None };
+        configured.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| is_answering_dir(dir))
     }
 }
 

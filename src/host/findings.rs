@@ -1,7 +1,7 @@
 //! Reports what limits the check of a host: unusable log dirs, an untested release, sources that could not be read, and
 //! files that krescue's user may not read.
 //!
-//! A *finding* is one reported anomaly, and a *source* is one input of the check, such as the kernel log. `Denials`
+//! A *finding* is one reported anomaly, and a *source* is one input of the check, such as the kernel log. `DeniedReads`
 //! lists what krescue's user may not read, so that its own lack of rights is not reported as a fault of the broker.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use super::Host;
 use super::topics::MetadataDamage;
-use crate::check::facts::Denials;
+use crate::check::facts::DeniedReads;
 use crate::context::DataOrigin;
 use crate::context::error::subfolder_advice;
 use crate::disk::is_answering_dir;
@@ -24,18 +24,19 @@ impl Host {
     /// Reports the unusable log dirs, an untested Kafka version, unreadable topic settings and a cluster that did not
     /// answer. Each finding comes with its log dir, if it has one.
     pub(crate) fn findings(&self) -> Vec<(Option<PathBuf>, Finding)> {
-        let broken = self.broken.iter().map(|error| {
+        let unusable_dirs = self.log_dir_errors.iter().map(|error| {
             if let Some((dir, finding)) = subfolder_finding(error) {
                 return (Some(dir), finding);
             }
-            let (dir, error) = broken_dir(error);
+            let (dir, error) = dir_and_error(error);
             let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error).next(
                 "Mount or repair the log dir, or remove it from log.dirs. The other log dirs \
                      are still inspected.",
             );
-            (dir, self.user_denials().judged(finding))
+            (dir, self.denials_without_paths().soften_if_denied(finding))
         });
-        let release = (!self.version.version.is_compared()).then(|| {
+        // `is_compared`: krescue's recovery was compared byte by byte with that of a real broker of this version.
+        let untested_release = (!self.version.version.is_compared()).then(|| {
             let text = format!(
                 "Kafka {} ({}) is outside the versions that recovery was tested with (2.8 to \
                  4.4). Its startup may behave differently.",
@@ -45,9 +46,9 @@ impl Host {
                 .next("recover --apply is refused for this version.");
             (None, finding)
         });
-        let topics = self.topics().findings.iter().cloned().map(|finding| (None, finding));
-        let silence = self.cluster_error().cloned().map(|finding| (None, finding));
-        broken.chain(release).chain(topics).chain(silence).collect()
+        let topic_settings = self.topics().findings.iter().cloned().map(|finding| (None, finding));
+        let no_cluster_answer = self.cluster_error().cloned().map(|finding| (None, finding));
+        unusable_dirs.chain(untested_release).chain(topic_settings).chain(no_cluster_answer).collect()
     }
 
     pub(crate) fn configuration_state(&self) -> SourceState {
@@ -59,13 +60,15 @@ impl Host {
 
     /// Returns whether the whole metadata log could be read, even while the broker is running.
     pub(crate) fn metadata_log_state(&self) -> SourceState {
-        let topics = self.current_topics();
+        let topics = self.topics_with_log();
+        // `node` is set if a metadata log exists. Without `process.roles`, none is expected.
         let is_found = topics.node.is_some() || self.candidate.broker.process_roles.is_none();
-        if topics.is_zookeeper || is_found && topics.damage != Some(MetadataDamage::PartLost) {
+        let is_complete = is_found && topics.damage != Some(MetadataDamage::PartLost);
+        if topics.is_zookeeper || is_complete {
             return SourceState::Read;
         }
         // Kafka lets only its own user read a snapshot.
-        let next = if nix::unistd::geteuid().is_root() || self.user_denials().is_broker_user {
+        let next = if nix::unistd::geteuid().is_root() || self.denials_without_paths().is_broker_user {
             format!("Run {} to see which part.", CommandLine::metadata_check())
         } else {
             rights::access_advice().to_owned()
@@ -75,21 +78,21 @@ impl Host {
 
     /// Returns the log dirs on whose devices the kernel has reported I/O errors.
     pub(crate) fn failing_dirs(&self) -> Vec<PathBuf> {
-        if self.context().whose == DataOrigin::Demo {
+        if self.context().data_origin == DataOrigin::Demo {
             return Vec::new();
         }
         let metadata_dir = self.candidate.broker.metadata_dir();
         let dirs = self.log_dirs.iter().chain(metadata_dir.filter(|dir| is_answering_dir(dir)));
-        dirs.filter(|dir| self.disk_errors().of(dir).is_some()).cloned().collect()
+        dirs.filter(|dir| self.disk_errors().on_device_of(dir).is_some()).cloned().collect()
     }
 
     /// Returns whether the kernel log was read. It is normal that it is out of reach: most hosts show it only to root,
     /// and a container does not have it.
     pub(crate) fn kernel_log_state(&self) -> SourceState {
-        if self.context().whose == DataOrigin::Demo {
+        if self.context().data_origin == DataOrigin::Demo {
             return SourceState::Read;
         }
-        let Some(error) = &self.disk_errors().unread else {
+        let Some(error) = &self.disk_errors().kernel_log_error else {
             return SourceState::Read;
         };
         match error.kind() {
@@ -104,36 +107,32 @@ impl Host {
     /// Returns the log dirs in which this user may not read the dir itself, a partition dir or a small file.
     pub(crate) fn unreadable_dirs(&self, facts: &StartupFacts) -> Vec<PathBuf> {
         let is_denied = |dir| read_errors(dir).any(|error| error.failure == Some(IoFailure::DENIED));
-        let dirs = facts.dirs.iter();
-        let dirs = dirs.filter(|&dir| is_denied(dir) && !self.candidate.runs_as_broker_user());
+        let dirs = facts.dirs.iter().filter(|&dir| is_denied(dir) && !self.candidate.runs_as_broker_user());
         dirs.map(|dir| dir.path.clone()).collect()
     }
 
-    /// Returns `Denials` that record only whether krescue runs as the broker's user. No partition is inspected.
-    pub(crate) fn user_denials(&self) -> Denials {
-        Denials { is_broker_user: self.candidate.runs_as_broker_user(), ..Denials::default() }
+    /// Returns `DeniedReads` that record only whether krescue runs as the broker's user. No partition is inspected.
+    pub(crate) fn denials_without_paths(&self) -> DeniedReads {
+        DeniedReads { is_broker_user: self.candidate.runs_as_broker_user(), ..DeniedReads::default() }
     }
 
     /// Returns the partition dirs in `problems` that krescue's user may not list. If a partition is reported as stray,
     /// the metadata log is tested too, because an unreadable one could cause that report.
-    pub(crate) fn denials(&self, problems: &[Problem]) -> Denials {
-        let mut denials = self.user_denials();
-        add_denials(
-            &mut denials,
-            problems.iter().filter_map(|problem| problem.dir.as_deref().zip(problem.partition.as_deref())),
-        );
-        if !denials.is_broker_user && problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition)
-        {
-            let own = self.candidate.broker.metadata_dir().into_iter();
-            denials.metadata_log =
-                own.chain(&self.log_dirs).find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
+    pub(crate) fn denials(&self, problems: &[Problem]) -> DeniedReads {
+        let mut denials = self.denials_without_paths();
+        let partitions = problems.iter().filter_map(|problem| problem.dir.as_deref().zip(problem.partition.as_deref()));
+        add_denials(&mut denials, partitions);
+        let has_stray = problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition);
+        if has_stray && !denials.is_broker_user {
+            let mut dirs = self.candidate.broker.metadata_dir().into_iter().chain(&self.log_dirs);
+            denials.metadata_log_error = dirs.find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
         }
         denials
     }
 }
 
 /// Returns the log dir that an error is about, and the error with its advice.
-pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, FileError) {
+pub(crate) fn dir_and_error(error: &SettingsError) -> (Option<PathBuf>, FileError) {
     let dir = match error {
         SettingsError::LogDirMissing { path, .. }
         | SettingsError::LogDirDangling { path, .. }
@@ -144,7 +143,7 @@ pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, FileError) 
         _ => None,
     };
     let source = std::error::Error::source(error);
-    let text = error.message();
+    let text = error.message_with_cause();
     let message = match subfolder_advice(error) {
         Some(advice) => format!("{text}. {advice}"),
         None => text,
@@ -167,22 +166,24 @@ pub(crate) fn has_problems<'a>(findings: impl IntoIterator<Item = &'a Finding>) 
     findings.into_iter().any(|finding| finding.severity > Severity::Routine)
 }
 
-/// Adds to `denials` the dirs that krescue may not list, among the `partitions` that have findings.
-pub(crate) fn add_denials<'a>(denials: &mut Denials, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
+/// Adds to `denials` each of `partitions` (a log dir and a dir name) that krescue may not list. It adds none if krescue
+/// runs as the broker's user, because Kafka then meets the same error.
+pub(crate) fn add_denials<'a>(denials: &mut DeniedReads, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
     if denials.is_broker_user {
         return;
     }
     let paths: BTreeSet<_> = partitions.map(|(dir, name)| dir.join(name)).collect();
-    denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
+    denials.partition_errors.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
 }
 
 fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &FileError> {
     let checkpoints = dir.checkpoints.iter().map(|checkpoint| &checkpoint.file);
     let files = checkpoints.chain([&dir.meta]).filter_map(SmallFile::error);
-    let partitions = dir.partitions.iter().filter_map(|log| log.unreadable.as_ref());
-    dir.state.error().into_iter().chain(files).chain(partitions)
+    let partitions = dir.partitions.iter().filter_map(|log| log.list_error.as_ref());
+    dir.listing.error().into_iter().chain(files).chain(partitions)
 }
 
+/// Returns the error's text if krescue's user may not list `dir`.
 fn listing_denied(dir: &Path) -> Option<String> {
     let error = crate::disk::check_container_links(dir)
         .and_then(|()| fs::read_dir(dir))

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage as _};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::MetaProperties;
-use crate::plan::preflight::agreed;
+use crate::plan::preflight::common_value;
 use crate::terms::limits;
 
 /// A broker's identity according to its log dirs. A value is `None` if it is missing or the log dirs disagree.
@@ -22,13 +22,12 @@ impl BrokerIdentity {
     pub(crate) fn read(log_dirs: &[PathBuf]) -> Self {
         let metas: Vec<MetaProperties> = log_dirs.iter().filter_map(|dir| read_meta(dir)).collect();
         Self {
-            node_id: agreed(metas.iter().filter_map(|meta| meta.node_id)),
-            cluster_id: agreed(metas.into_iter().filter_map(|meta| meta.cluster_id)),
+            node_id: common_value(metas.iter().filter_map(|meta| meta.node_id)),
+            cluster_id: common_value(metas.into_iter().filter_map(|meta| meta.cluster_id)),
         }
     }
 }
 
-/// Parses the `meta.properties` of a log dir. Returns `None` if that fails.
 pub(crate) fn read_meta(log_dir: &Path) -> Option<MetaProperties> {
     let bytes = read_small(&log_dir.join(META_PROPERTIES)).ok()?;
     MetaProperties::parse(&bytes).ok()

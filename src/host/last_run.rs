@@ -17,21 +17,22 @@ use crate::terms::{Order, Timestamp};
 const OUTPUT_DELAY_MS: i64 = 2_000;
 
 /// The errors of a path that keeps no log: it does not exist, or is a pipe or a device.
-const NO_LOG: [ErrorKind; 3] = [ErrorKind::NotFound, ErrorKind::NotADirectory, ErrorKind::NotSeekable];
+const NO_LOG_ERRORS: [ErrorKind; 3] = [ErrorKind::NotFound, ErrorKind::NotADirectory, ErrorKind::NotSeekable];
 
 /// The server log of a demo, beside its configuration. Most scenarios have none.
 pub(crate) const DEMO_LOG: &str = "server.log";
 
+/// Returns the files that the broker may have logged its last run to. They need not exist.
 pub(crate) fn server_logs(host: &Host) -> Vec<PathBuf> {
     let config = host.candidate.broker.path.as_deref();
-    if host.context().whose == DataOrigin::Demo {
+    if host.context().data_origin == DataOrigin::Demo {
         return config.iter().map(|config| config.with_file_name(DEMO_LOG)).filter(|log| log.is_file()).collect();
     }
     host.launch.logs_of_last_run(config)
 }
 
 /// Returns the log dirs as the server log names them. Brokers that share an installation also share that file.
-pub(crate) fn logged_dirs(host: &Host) -> Vec<PathBuf> {
+pub(crate) fn log_dirs_as_logged(host: &Host) -> Vec<PathBuf> {
     let dirs = host.candidate.broker.log_dirs.value.iter();
     dirs.map(|dir| real_path(&host.launch.as_seen_by_broker(dir))).collect()
 }
@@ -41,7 +42,7 @@ pub(crate) fn stopped_with_disk_error(host: &Host) -> bool {
     matches!(last_logged_run(host), Ok(Some((run, _))) if run.ended_with_disk_error())
 }
 
-pub(crate) fn journal_of(unit: &str) -> String {
+pub(crate) fn journal_label(unit: &str) -> String {
     format!("the journal of {unit}")
 }
 
@@ -50,27 +51,27 @@ pub(crate) fn journal_of(unit: &str) -> String {
 /// A run that names only other log dirs belongs to another broker and is skipped. A log that exists but cannot be read
 /// is an error, because an older log would show the wrong run.
 pub(crate) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
-    let candidate = &host.candidate;
-    let ours = logged_dirs(host);
+    let our_dirs = log_dirs_as_logged(host);
     let is_ours = |run: &LastRun| {
-        let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
-        run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
+        let mut dirs_of_run = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
+        run.log_dirs.is_empty() || dirs_of_run.any(|dir| our_dirs.contains(&dir))
     };
     let mut files = server_logs(host);
     files.order_by_cached_key(|file| {
-        let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|output| file.ends_with(output)));
+        let is_jvm_output = DAEMON_OUTPUTS.iter().any(|output| file.ends_with(output));
+        let delay = if is_jvm_output { OUTPUT_DELAY_MS } else { 0 };
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
     });
     for file in files {
         match LastRun::read(&file) {
             Ok(Some(run)) if is_ours(&run) => return Ok(Some((run, file.display().to_string()))),
-            Err(error) if !NO_LOG.contains(&error.kind()) => return Err((file, error)),
+            Err(error) if !NO_LOG_ERRORS.contains(&error.kind()) => return Err((file, error)),
             Ok(_) | Err(_) => {}
         }
     }
-    Ok(candidate.unit.as_ref().and_then(|unit| {
+    Ok(host.candidate.unit.as_ref().and_then(|unit| {
         let run = LastRun::of_journal(unit).filter(is_ours)?;
-        Some((run, journal_of(unit)))
+        Some((run, journal_label(unit)))
     }))
 }
 

@@ -6,26 +6,27 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{BrokerCandidate, Host, broken_dir};
+use super::{BrokerCandidate, Host, dir_and_error};
 use crate::context::{ErrorCode, OpError};
-use crate::disk::{CHECK_LOG_DIRS, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text, watch_log_dirs};
-use crate::engine::is_failed_dir;
+use crate::disk::{CHECK_LOG_DIRS_HINT, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text, watch_log_dirs};
+use crate::engine::is_unlisted_log_dir;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::settings::{CheckedLogDirs, SettingsError, Sourced, check_log_dirs};
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Checks the log dirs. One whose disk does not answer is broken, like one that cannot be read.
-pub(crate) fn check_answering(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
+pub(crate) fn check_log_dirs_with_timeout(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
     let hung = watch_log_dirs(&log_dirs.value);
     let mut answering = log_dirs.clone();
     answering.value.retain(|dir| hung.iter().all(|hung_dir| hung_dir.path != *dir));
+    // `check_log_dirs` would report an empty list as a missing setting.
     let mut checked = if answering.value.is_empty() && !hung.is_empty() {
-        CheckedLogDirs { usable: Vec::new(), broken: Vec::new() }
+        CheckedLogDirs { usable: Vec::new(), errors: Vec::new() }
     } else {
         check_log_dirs(&answering)?
     };
-    checked.broken.extend(hung.into_iter().map(|error| SettingsError::LogDirUnreadable {
+    checked.errors.extend(hung.into_iter().map(|error| SettingsError::LogDirUnreadable {
         path: error.path,
         origin: log_dirs.source.clone(),
         source: error.source,
@@ -34,15 +35,17 @@ pub(crate) fn check_answering(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<Checke
 }
 
 impl Host {
-    /// Checks whether `dir` was read, and has none of the files that prove a log dir.
-    pub(crate) fn is_foreign_dir(&self, dir: &Path) -> bool {
-        matches!(is_log_dir(self.disk(), dir, self.named_by), Ok(false))
+    /// Checks whether `dir` can be read, but has none of the files that prove it to be a log dir.
+    pub(crate) fn lacks_kafka_files(&self, dir: &Path) -> bool {
+        matches!(is_log_dir(self.disk(), dir, self.log_dirs_named_by), Ok(false))
     }
 
     /// Refuses a directory that is not provably a log dir.
     pub(crate) fn check_log_dir(&self, dir: &Path) -> Result<(), OpError> {
-        if self.is_foreign_dir(dir) {
-            return Err(OpError::refused(not_a_log_dir_text(dir)).code(ErrorCode::LogDirInvalid).hint(CHECK_LOG_DIRS));
+        if self.lacks_kafka_files(dir) {
+            return Err(OpError::refused(not_a_log_dir_text(dir))
+                .code(ErrorCode::LogDirInvalid)
+                .hint(CHECK_LOG_DIRS_HINT));
         }
         Ok(())
     }
@@ -50,51 +53,54 @@ impl Host {
     /// Removes the automatic fixes from the problems of a directory that is not provably a log dir.
     pub(crate) fn withhold_fixes(&self, problems: &mut [Problem]) {
         for problem in problems.iter_mut().filter(|problem| !problem.fixes.is_empty()) {
-            if let Some(dir) = problem.dir.as_deref().filter(|dir| self.is_foreign_dir(dir)) {
-                problem.finding.next = format!("{}. {CHECK_LOG_DIRS}", not_a_log_dir_text(dir));
+            if let Some(dir) = problem.dir.as_deref().filter(|dir| self.lacks_kafka_files(dir)) {
+                problem.finding.next = format!("{}. {CHECK_LOG_DIRS_HINT}", not_a_log_dir_text(dir));
                 problem.fixes.clear();
             }
         }
     }
 
-    /// Checks that each selected partition is in `plan`.
-    pub(crate) fn check_selection(&self, wanted: &[TopicPartition], plan: &RecoveryPlan) -> Result<(), OpError> {
-        let is_there = |tp: &TopicPartition| plan.partitions().any(|log| log.topic_partition.as_ref() == Some(tp));
-        let Some(names) = missing(wanted, is_there) else {
+    pub(crate) fn check_selected_in_plan(
+        &self,
+        selected: &[TopicPartition],
+        plan: &RecoveryPlan,
+    ) -> Result<(), OpError> {
+        let is_in_plan = |tp: &TopicPartition| plan.partitions().any(|log| log.topic_partition.as_ref() == Some(tp));
+        let Some(names) = missing_names(selected, is_in_plan) else {
             return Ok(());
         };
-        // An empty dir was read, and has no partition.
+        // "Unlisted" means that the plan could not read the dir as a log dir. If it is only empty, it hides nothing.
         let is_empty = |dir: &Path| LogDirListing::read(self.disk(), dir).is_ok_and(|listing| listing.is_empty());
-        let unread = plan.log_dirs.iter().filter(|dir| is_failed_dir(dir) && !is_empty(&dir.path));
-        let cause = unread.flat_map(|dir| &dir.findings).next();
-        Err(cause.map_or_else(|| self.not_found(&names), |finding| not_readable(&names, &finding.text)))
+        let unreadable = plan.log_dirs.iter().filter(|dir| is_unlisted_log_dir(dir) && !is_empty(&dir.path));
+        let cause = unreadable.flat_map(|dir| &dir.findings).next();
+        Err(cause.map_or_else(|| self.not_found_error(&names), |finding| unusable_dir_error(&names, &finding.text)))
     }
 
-    /// Checks that `is_there` holds for each partition.
-    pub(crate) fn check_named(
+    /// Fails with [`Self::not_found_error`] unless each selected partition `exists`.
+    pub(crate) fn check_selected_exist(
         &self,
-        wanted: &[TopicPartition],
-        is_there: impl Fn(&TopicPartition) -> bool,
+        selected: &[TopicPartition],
+        exists: impl Fn(&TopicPartition) -> bool,
     ) -> Result<(), OpError> {
-        missing(wanted, is_there).map_or(Ok(()), |names| Err(self.not_found(&names)))
+        missing_names(selected, exists).map_or(Ok(()), |names| Err(self.not_found_error(&names)))
     }
 
-    /// Returns the error for the topics or partitions `what`, which were not found.
-    pub(crate) fn not_found(&self, what: &str) -> OpError {
-        match self.broken.first() {
-            Some(error) => not_readable(what, &broken_dir(error).1.message),
-            None => self.candidate.not_found(what),
+    /// Returns the error for the missing topics or partitions `what`. An unusable log dir is blamed first.
+    pub(crate) fn not_found_error(&self, what: &str) -> OpError {
+        match self.log_dir_errors.first() {
+            Some(error) => unusable_dir_error(what, &dir_and_error(error).1.message),
+            None => self.candidate.not_found_error(what),
         }
     }
 }
 
 impl BrokerCandidate {
-    /// Works like [`Host::not_found`]. Only if every log dir can be listed is `what` known to be in none.
-    pub(crate) fn not_found(&self, what: &str) -> OpError {
+    /// Works like [`Host::not_found_error`]. Only if every log dir can be listed is `what` known to be in none.
+    pub(crate) fn not_found_error(&self, what: &str) -> OpError {
         let mut error = OpError::usage(format!("no log dir contains {what}")).code(ErrorCode::PartitionNotFound);
         for dir in &self.broker.log_dirs.value {
             match LogDirListing::read(&RealStorage, dir) {
-                Err(failure) => return not_readable(what, &failure.message()),
+                Err(failure) => return unusable_dir_error(what, &failure.message()),
                 Ok(listing) if listing.is_empty() => {
                     error = error.hint(format!("{} is empty. Check that its volume is mounted.", dir.display()));
                 }
@@ -105,12 +111,12 @@ impl BrokerCandidate {
     }
 }
 
-fn missing(wanted: &[TopicPartition], is_there: impl Fn(&TopicPartition) -> bool) -> Option<String> {
-    let missing: Vec<String> = wanted.iter().filter(|tp| !is_there(tp)).map(ToString::to_string).collect();
+fn missing_names(selected: &[TopicPartition], exists: impl Fn(&TopicPartition) -> bool) -> Option<String> {
+    let missing: Vec<String> = selected.iter().filter(|tp| !exists(tp)).map(ToString::to_string).collect();
     (!missing.is_empty()).then(|| missing.join(", "))
 }
 
-fn not_readable(what: &str, cause: &str) -> OpError {
+fn unusable_dir_error(what: &str, cause: &str) -> OpError {
     OpError::failed(format!("{what} may be in a log dir that cannot be used: {}", cause.trim_end_matches('.')))
         .code(ErrorCode::LogDirInvalid)
         .hint(format!("It is in none of the other log dirs. For the next step, run: {}", CommandLine::preflight()))

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
 
 use super::candidate::real_path;
-use super::log_dirs::check_answering;
+use super::log_dirs::check_log_dirs_with_timeout;
 use super::{find_candidates, only_candidate};
 use crate::context::{Context, ErrorCode, OpError};
 use crate::disk::{RealStorage, Storage as _, Volume, files};
@@ -22,14 +22,14 @@ use crate::terms::{CommandLine, TopicPartition, limits, shell};
 
 /// The partitions that the command line has selected, and its short arguments, if one of them named a whole topic. A
 /// printed command can then repeat `orders` instead of listing each partition.
-static BY_TOPIC: OnceLock<(Vec<TopicPartition>, Vec<String>)> = OnceLock::new();
+static TOPIC_SELECTION: OnceLock<(Vec<TopicPartition>, Vec<String>)> = OnceLock::new();
 
 /// The hashes of the lists that this process has found in the state dir.
 static SAVED_LISTS: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
 
 /// Returns the short arguments, such as a topic's name, that selected exactly `partitions` on the command line.
 pub(crate) fn topic_arguments(partitions: &[TopicPartition]) -> Option<Vec<String>> {
-    let (selected, arguments) = BY_TOPIC.get()?;
+    let (selected, arguments) = TOPIC_SELECTION.get()?;
     (selected == partitions).then(|| arguments.clone())
 }
 
@@ -41,46 +41,48 @@ pub(crate) fn select_on_host(
     selected: &mut Vec<TopicPartition>,
 ) -> Result<(), OpError> {
     let candidate = only_candidate(find_candidates(context)?)?;
-    let dirs = check_answering(&candidate.broker.log_dirs)?.usable;
-    let exists =
+    let dirs = check_log_dirs_with_timeout(&candidate.broker.log_dirs)?.usable;
+    let has_dir =
         |partition: &TopicPartition| dirs.iter().any(|dir| RealStorage.stat(&dir.join(partition.to_string())).is_ok());
-    let on_host = std::cell::LazyCell::new(|| partitions_in(&dirs));
+    let local_partitions = std::cell::LazyCell::new(|| partitions_in(&dirs));
     let argument = |partition: &TopicPartition| format!("{}:{}", partition.topic, partition.partition);
     let mut arguments: Vec<_> = selected.iter().map(argument).collect();
     let mut has_topic = false;
     for name in names {
-        if let Some(hash) = parse_name(name) {
+        if let Some(hash) = parse_list_name(name) {
             arguments.push(name.clone());
-            selected.extend(load(context, hash)?);
+            selected.extend(load_list(context, hash)?);
             continue;
         }
         let topic = name.trim_end_matches(':');
-        let of_topic = || on_host.iter().filter(|partition| partition.topic == topic);
-        let is_topic = || of_topic().next().is_some();
+        let topic_partitions = || local_partitions.iter().filter(|partition| partition.topic == topic);
+        let is_local_topic = || topic_partitions().next().is_some();
         match parse_partition(name) {
             // The command reports a partition that is missing.
-            Ok(partition) if exists(&partition) || !is_topic() => {
+            Ok(partition) if has_dir(&partition) || !is_local_topic() => {
                 arguments.push(argument(&partition));
                 selected.push(partition);
             }
-            _ if is_topic() => {
+            _ if is_local_topic() => {
                 has_topic = true;
                 arguments.push(shell::name_argument(name));
-                selected.extend(of_topic().cloned());
+                selected.extend(topic_partitions().cloned());
             }
-            _ => return Err(candidate.not_found(&format!("a topic or partition named {topic}"))),
+            _ => return Err(candidate.not_found_error(&format!("a topic or partition named {topic}"))),
         }
     }
     let mut seen = BTreeSet::new();
     selected.retain(|partition| seen.insert(partition.clone()));
     if has_topic {
-        let _ = BY_TOPIC.set((selected.clone(), arguments));
+        // Only the first selection of this process is kept.
+        let _ = TOPIC_SELECTION.set((selected.clone(), arguments));
     }
     Ok(())
 }
 
 /// Returns the partitions in `log_dirs`. A log dir that cannot be listed is skipped, because the command reports it.
 pub(crate) fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
+    // `|_| true` skips the `stat` of every subdirectory, because only the names are needed.
     let listings = log_dirs.iter().filter_map(|dir| RealStorage.list_sparing(dir, |_| true).ok());
     let names = listings.flat_map(|(entries, dirs)| entries.into_iter().map(|entry| entry.name).chain(dirs));
     names
@@ -91,16 +93,18 @@ pub(crate) fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
         .collect()
 }
 
-/// Returns the broker's log dirs whose paths end in `name`, such as `data1` or `disk1/kafka`.
-pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
-    let candidate = find_candidates(context).and_then(only_candidate);
-    let dirs = candidate.into_iter().flat_map(|candidate| candidate.broker.log_dirs.value);
-    dirs.filter(|dir| dir.ends_with(name)).collect()
+/// Returns the log dirs of this host's broker, or `None` unless exactly one broker is found.
+fn broker_log_dirs(context: &Context) -> Option<Vec<PathBuf>> {
+    Some(find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value)
 }
 
-/// Returns the broker's log dir, if it has exactly one.
+/// Returns the broker's log dirs whose paths end in `name`, such as `data1` or `disk1/kafka`.
+pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
+    broker_log_dirs(context).into_iter().flatten().filter(|dir| dir.ends_with(name)).collect()
+}
+
 pub(crate) fn only_log_dir(context: &Context) -> Option<PathBuf> {
-    let mut dirs = find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value;
+    let mut dirs = broker_log_dirs(context)?;
     if dirs.len() == 1 { dirs.pop() } else { None }
 }
 
@@ -108,7 +112,7 @@ pub(crate) fn only_log_dir(context: &Context) -> Option<PathBuf> {
 pub(crate) fn log_dir_mounted_at(context: &Context, path: &Path) -> Option<PathBuf> {
     let real = real_path(path);
     let volume = Volume::of(&real).ok().filter(|volume| volume.mount_point == real)?.identity();
-    let dirs = find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value;
+    let dirs = broker_log_dirs(context)?;
     if dirs.iter().any(|dir| real_path(dir) == real) {
         return None;
     }
@@ -124,7 +128,7 @@ pub(crate) fn check_partition_paths(context: &Context, paths: &[PathBuf]) -> Res
         return Ok(());
     };
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let log_dirs: Vec<PathBuf> = candidate.broker.all_dirs().map(|dir| real(dir)).collect();
+    let log_dirs: Vec<PathBuf> = candidate.broker.log_and_metadata_dirs().map(|dir| real(dir)).collect();
     for path in paths {
         let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) else {
             continue;
@@ -147,33 +151,33 @@ pub(crate) fn check_partition_paths(context: &Context, paths: &[PathBuf]) -> Res
 /// The partitions that `@HASH` stands for.
 type PartitionList = BTreeSet<TopicPartition>;
 
-/// Returns the hash in the name of a list, or `None` for any other word.
-pub(crate) fn parse_name(word: &str) -> Option<u64> {
+/// Returns the hash of an `@HASH` word, or `None` for any other word.
+pub(crate) fn parse_list_name(word: &str) -> Option<u64> {
     let digits = word.strip_prefix('@').filter(|digits| digits.len() == 16)?;
     u64::from_str_radix(digits, 16).ok()
 }
 
-/// Returns the name of `list` if it is saved.
-pub(crate) fn name_of(list: &PartitionList) -> Option<String> {
+pub(crate) fn saved_list_name(list: &PartitionList) -> Option<String> {
     let hash = hash_of(list);
     lock(&SAVED_LISTS).contains(&hash).then(|| format!("@{hash:016x}"))
 }
 
 /// Saves `list` if it is long. If that fails, commands name each partition.
-pub(crate) fn save(context: &Context, list: &PartitionList) {
+pub(crate) fn save_list(context: &Context, list: &PartitionList) {
     let hash = hash_of(list);
     if list.len() > MAX_NAMES
-        && load(context, hash).is_err()
+        && load_list(context, hash).is_err()
         && let Some(file) = list_file(context, hash)
     {
         let _ = file.parent().map(|dir| files::create_dir_all(dir, 0o700));
-        let _ = files::replace(&file, text_of(list).as_bytes(), 0o600);
+        let _ = files::replace_atomically(&file, list_text(list).as_bytes(), 0o600);
         // Only a list that can be read back gets a name.
-        let _ = load(context, hash);
+        let _ = load_list(context, hash);
     }
 }
 
-pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpError> {
+/// Reads the list with this hash from the state dir. From then on, printed commands may use its name.
+pub(crate) fn load_list(context: &Context, hash: u64) -> Result<PartitionList, OpError> {
     let read = || -> Option<PartitionList> {
         let mut text = String::new();
         let file = files::open(&list_file(context, hash)?).ok()?;
@@ -192,7 +196,7 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpErro
 }
 
 /// Returns the partitions that the selected `rows` of `krescue cleanup` move, or none if any row is not a move.
-pub(crate) fn moved_by(rows: &[RowName]) -> PartitionList {
+pub(crate) fn partitions_moved_by(rows: &[RowName]) -> PartitionList {
     let moved = rows.iter().map(|row| match row {
         RowName::Move(name) => parse_partition(name).ok(),
         _ => None,
@@ -200,17 +204,16 @@ pub(crate) fn moved_by(rows: &[RowName]) -> PartitionList {
     moved.collect::<Option<PartitionList>>().unwrap_or_default()
 }
 
-fn text_of(list: &PartitionList) -> String {
+fn list_text(list: &PartitionList) -> String {
     list.iter().fold(String::new(), |text, partition| text + &partition.to_string() + "\n")
 }
 
 fn hash_of(list: &PartitionList) -> u64 {
-    let digest = ring::digest::digest(&ring::digest::SHA256, text_of(list).as_bytes());
+    let digest = ring::digest::digest(&ring::digest::SHA256, list_text(list).as_bytes());
     digest.as_ref().first_chunk().copied().map_or(0, u64::from_be_bytes)
 }
 
 /// The file is named by the first byte of the hash, so new lists replace old ones and need no cleanup.
 fn list_file(context: &Context, hash: u64) -> Option<PathBuf> {
-    let state_dir = &context.settings.state_dir.as_ref()?.value;
-    Some(state_dir.join(format!("partitions-{:02x}.txt", hash >> 56)))
+    Some(context.state_path()?.join(format!("partitions-{:02x}.txt", hash >> 56)))
 }

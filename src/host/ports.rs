@@ -1,6 +1,6 @@
 //! Checks the ports that a broker will bind, and the controllers that it will connect to.
 //!
-//! Kafka 2 builds its listener from `host.name` and `port` if `listeners` is not set. Later releases ignore these keys.
+//! `network::why_disabled()` is set if this session may not use the network, as in a demo. Nothing is checked then.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,7 +13,7 @@ use super::metadata::address_text;
 use crate::client::{Address, network};
 use crate::format::metadata_record::Voter;
 use crate::metadata::VotersSource;
-use crate::observe::listening_here;
+use crate::observe::local_listening_addresses;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
 use crate::terms::KafkaVersion;
@@ -24,39 +24,36 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const STATIC_VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
-/// How ports and controllers are checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Ports {
+pub(crate) enum PortCheck {
     /// Binds each port for a moment and connects to each controller. This is for checks that a person requested.
-    Try,
+    Probe,
     /// Looks up the listening sockets in `/proc`, and neither binds nor connects. This is for automatic checks.
     Inspect,
     /// Skips the check.
-    Leave,
+    Skip,
 }
 
-impl Ports {
+impl PortCheck {
     /// A demo's broker never starts, so the ports of this host and its controllers say nothing about it.
     fn unless_demo(self) -> Self {
-        if network::disabled().is_some() { Self::Leave } else { self }
+        if network::why_disabled().is_some() { Self::Skip } else { self }
     }
 }
 
 pub(crate) fn has_role(broker: &BrokerConfig, role: &str) -> bool {
     let roles = broker.process_roles.as_deref().unwrap_or_default();
-    roles.split(',').any(|of| of.trim() == role)
+    roles.split(',').any(|listed| listed.trim() == role)
 }
 
 pub(crate) fn is_dedicated_controller(node: &BrokerConfig) -> bool {
     has_role(node, "controller") && !has_role(node, "broker")
 }
 
-/// Returns what a message calls the node.
 pub(crate) fn node_noun(node: &BrokerConfig) -> &'static str {
     if is_dedicated_controller(node) { "controller" } else { "broker" }
 }
 
-/// A listener that a broker opens.
 struct Listener<'a> {
     /// The entry in `listeners`.
     text: &'a str,
@@ -77,35 +74,29 @@ fn listeners_of(broker: &BrokerConfig) -> Vec<Listener<'_>> {
     if broker.path.is_none() {
         return Vec::new();
     }
-    let named = broker.setting("listeners").unwrap_or("PLAINTEXT://:9092");
-    let of_controller = broker.setting("controller.listener.names").unwrap_or_default();
-    let all = named.split(',').map(str::trim);
-    let all = all.filter_map(|text| {
+    let entries = broker.setting("listeners").unwrap_or("PLAINTEXT://:9092");
+    let controller_names = broker.setting("controller.listener.names").unwrap_or_default();
+    let listeners = entries.split(',').map(str::trim).filter_map(|text| {
         let (name, address) = text.split_once("://")?;
-        let is_controller = of_controller.split(',').any(|of| of.trim() == name);
-        let is_bound = if is_controller {
-            has_role(broker, "controller")
-        } else {
-            !has_role(broker, "controller") || has_role(broker, "broker")
-        };
+        let is_controller = controller_names.split(',').any(|listed| listed.trim() == name);
+        let is_bound = if is_controller { has_role(broker, "controller") } else { !is_dedicated_controller(broker) };
         is_bound.then_some(Listener { text, name, address, is_controller })
     });
-    all.collect()
+    listeners.collect()
 }
 
-/// Checks each port that the broker will bind.
-pub(crate) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
-    let taken = match ports.unless_demo() {
-        Ports::Leave => return Vec::new(),
-        Ports::Try => Vec::new(),
-        Ports::Inspect => listening_here(Path::new("/proc")),
+pub(crate) fn check_listener_ports(broker: &BrokerConfig, check: PortCheck) -> Vec<PortFacts> {
+    let taken = match check.unless_demo() {
+        PortCheck::Skip => return Vec::new(),
+        PortCheck::Probe => Vec::new(),
+        PortCheck::Inspect => local_listening_addresses(Path::new("/proc")),
     };
     let all = listeners_of(broker).into_iter();
     all.map(|listener| PortFacts {
         listener: listener.text.to_owned(),
         is_controller: listener.is_controller,
-        refused: match ports {
-            Ports::Inspect => conflict(listener.address, &taken),
+        bind_error: match check {
+            PortCheck::Inspect => port_conflict(listener.address, &taken),
             _ => bind_error(listener.address),
         },
     })
@@ -113,8 +104,8 @@ pub(crate) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
 }
 
 pub(crate) fn client_ports(broker: &BrokerConfig) -> Vec<u16> {
-    let all = listeners_of(broker).into_iter();
-    all.filter(|listener| !listener.is_controller).filter_map(|listener| listener.port()).collect()
+    let listeners = listeners_of(broker).into_iter();
+    listeners.filter(|listener| !listener.is_controller).filter_map(|listener| listener.port()).collect()
 }
 
 /// Returns the ports that show that a node has started: those for clients, or those of a dedicated controller.
@@ -125,8 +116,8 @@ pub(crate) fn serving_ports(node: &BrokerConfig) -> Vec<u16> {
     client_ports(node)
 }
 
-/// Returns host and port of an address; names are not resolved.
-fn parse(address: &str) -> Option<(IpAddr, u16)> {
+/// Parses `HOST:PORT` without resolving names. An empty host is the wildcard address, as in `listeners`.
+fn parse_socket(address: &str) -> Option<(IpAddr, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let ip = match host.trim_matches(['[', ']']) {
         "" => IpAddr::from([0, 0, 0, 0]),
@@ -136,61 +127,57 @@ fn parse(address: &str) -> Option<(IpAddr, u16)> {
     Some((ip, port.parse().ok()?))
 }
 
-/// Returns why an address cannot be bound; names are not resolved.
+/// Binds an address for a moment, and returns why the broker could not. A host name is not checked.
 fn bind_error(address: &str) -> Option<String> {
-    let error = network::try_bind(parse(address)?).err()?;
-    obstacle(&error, || conflict(address, &listening_here(Path::new("/proc"))))
+    let error = network::try_bind(parse_socket(address)?).err()?;
+    broker_bind_error(&error, || port_conflict(address, &local_listening_addresses(Path::new("/proc"))))
 }
 
 /// Returns why the broker cannot bind a port, given krescue's own bind `error`. A denial counts only if the port is
 /// also taken, because the broker's service may have the right to a low port that this user lacks.
-fn obstacle(error: &io::Error, find_conflict: impl FnOnce() -> Option<String>) -> Option<String> {
+fn broker_bind_error(error: &io::Error, find_conflict: impl FnOnce() -> Option<String>) -> Option<String> {
     match error.kind() {
         io::ErrorKind::PermissionDenied => find_conflict(),
         _ => Some(error.to_string()),
     }
 }
 
-/// Returns the reason if one of the `taken` sockets conflicts with `address`.
-fn conflict(address: &str, taken: &[(IpAddr, u16)]) -> Option<String> {
-    let (ip, port) = parse(address)?;
-    let mut taken = taken.iter();
-    let other = taken.find(|(of, at)| {
-        let meets = ip.is_unspecified() || of.is_unspecified() || *of == ip;
-        *at == port && meets
-    });
-    other.map(|(of, at)| format!("another process listens on {}", SocketAddr::new(*of, *at)))
+fn port_conflict(address: &str, taken: &[(IpAddr, u16)]) -> Option<String> {
+    let (ip, port) = parse_socket(address)?;
+    let overlaps = |other: IpAddr| ip.is_unspecified() || other.is_unspecified() || other == ip;
+    let other = taken.iter().find(|(other_ip, other_port)| *other_port == port && overlaps(*other_ip))?;
+    Some(format!("another process listens on {}", SocketAddr::from(*other)))
 }
 
 /// Returns the controllers that the setting `key` lists, each with its id if the entry has one.
 fn listed_controllers(broker: &BrokerConfig, key: &str) -> Vec<(Option<i32>, String)> {
-    let parse = |entry: &str| match entry.split_once('@') {
+    let split_id = |entry: &str| match entry.split_once('@') {
         Some((id, address)) => (id.trim().parse().ok(), address.trim().to_owned()),
         None => (None, entry.to_owned()),
     };
-    broker.list(key).into_iter().map(parse).collect()
+    broker.setting_list(key).into_iter().map(split_id).collect()
 }
 
 /// Connects to each controller that the configuration names.
-pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<ControllerFacts> {
-    if ports.unless_demo() != Ports::Try {
+pub(crate) fn probe_controllers(broker: &BrokerConfig, check: PortCheck) -> Vec<ControllerFacts> {
+    if check.unless_demo() != PortCheck::Probe {
         return Vec::new();
     }
     let key = if listed_controllers(broker, STATIC_VOTERS).is_empty() { BOOTSTRAP_SERVERS } else { STATIC_VOTERS };
-    reach(broker, key, &listed_controllers(broker, key))
+    connect_to_all(broker, key, &listed_controllers(broker, key))
 }
 
 /// Returns this node's address among the static voters, and the error, if it is not the node's listener and refuses a
 /// connection.
 pub(crate) fn unreachable_own_voter(node: &BrokerConfig) -> Option<(String, String)> {
-    if network::disabled().is_some() || !has_role(node, "controller") {
+    if network::why_disabled().is_some() || !has_role(node, "controller") {
         return None;
     }
-    let id = node.id()?;
+    let id = node.node_id()?;
     let (_, address) = listed_controllers(node, STATIC_VOTERS).into_iter().rfind(|(voter, _)| *voter == Some(id))?;
     // Without its id, the address is compared with the listeners.
-    let own = reach(node, STATIC_VOTERS, &[(None, address)]).pop()?;
-    Some((own.address, own.refused?))
+    let own = connect_to_all(node, STATIC_VOTERS, &[(None, address)]).pop()?;
+    Some((own.address, own.connect_error?))
 }
 
 /// Returns the id and the address of each voter. The result is empty if the voters are unknown.
@@ -205,32 +192,32 @@ pub(crate) fn voter_addresses(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<
 }
 
 /// Connects to each of the [`voter_addresses`], and returns it with its id.
-pub(crate) fn reach_voters(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i32, ControllerFacts)> {
-    if network::disabled().is_some() {
+pub(crate) fn probe_voters(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i32, ControllerFacts)> {
+    if network::why_disabled().is_some() {
         return Vec::new();
     }
     let source = if recorded.is_empty() { STATIC_VOTERS } else { VotersSource::Records.label() };
     let voters = voter_addresses(broker, recorded);
     let listed: Vec<_> = voters.iter().map(|(id, address)| (Some(*id), address.clone())).collect();
-    voters.iter().map(|(id, _)| *id).zip(reach(broker, source, &listed)).collect()
+    voters.iter().map(|(id, _)| *id).zip(connect_to_all(broker, source, &listed)).collect()
 }
 
-/// Connects to each of the controllers in `all` except this node, in parallel. `key` names where the list is from. A
+/// Connects to each of the `listed` controllers except this node, in parallel. `key` names where the list is from. A
 /// name that is not resolved in time counts as unreachable.
-fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]) -> Vec<ControllerFacts> {
-    let node = broker.id();
-    let own = OwnController::of(broker);
-    let asked: Vec<_> = all
+fn connect_to_all(broker: &BrokerConfig, key: &'static str, listed: &[(Option<i32>, String)]) -> Vec<ControllerFacts> {
+    let own_id = broker.node_id();
+    let own = OwnController::from_config(broker);
+    let attempts: Vec<_> = listed
         .iter()
         .map(|(id, address)| {
-            let is_self = id.map(|id| Some(id) == node && has_role(broker, "controller"));
-            (address, ask(address.to_owned(), is_self, own.clone()))
+            let is_self = id.map(|id| Some(id) == own_id && has_role(broker, "controller"));
+            (address, connect_in_thread(address.to_owned(), is_self, own.clone()))
         })
         .collect();
-    let until = Instant::now() + CONNECT_TIMEOUT * 2;
-    let answered = asked.into_iter().map(|(address, answer)| {
-        let left = until.saturating_duration_since(Instant::now());
-        let answer = answer.recv_timeout(left).unwrap_or_else(|_| {
+    let deadline = Instant::now() + CONNECT_TIMEOUT * 2;
+    let facts = attempts.into_iter().map(|(address, answer)| {
+        let time_left = deadline.saturating_duration_since(Instant::now());
+        let answer = answer.recv_timeout(time_left).unwrap_or_else(|_| {
             let seconds = (CONNECT_TIMEOUT * 2).as_secs();
             ControllerAnswer::Refused(format!("no answer within {seconds} s"))
         });
@@ -238,13 +225,13 @@ fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]
             address: address.to_owned(),
             key,
             is_self: answer == ControllerAnswer::ThisNode,
-            refused: match answer {
+            connect_error: match answer {
                 ControllerAnswer::Refused(cause) => Some(cause),
                 ControllerAnswer::ThisNode | ControllerAnswer::Accepted => None,
             },
         }
     });
-    answered.collect()
+    facts.collect()
 }
 
 #[derive(PartialEq, Eq)]
@@ -255,10 +242,10 @@ enum ControllerAnswer {
 }
 
 /// Connects in a thread, because resolving a name can take long. `is_self` is known if the address has a node id.
-fn ask(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<ControllerAnswer> {
+fn connect_in_thread(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<ControllerAnswer> {
     let (sender, receiver) = sync_channel(1);
     std::thread::spawn(move || {
-        let answer = if is_self.unwrap_or_else(|| own.has(&address)) {
+        let answer = if is_self.unwrap_or_else(|| own.includes(&address)) {
             ControllerAnswer::ThisNode
         } else {
             let address = Address::parse(&address).map_err(io::Error::other);
@@ -281,10 +268,10 @@ struct OwnController {
 }
 
 impl OwnController {
-    fn of(broker: &BrokerConfig) -> Self {
+    fn from_config(broker: &BrokerConfig) -> Self {
         let mut listeners = listeners_of(broker);
         listeners.retain(|listener| listener.is_controller);
-        let advertised = broker.list("advertised.listeners").into_iter().filter_map(|entry| {
+        let advertised = broker.setting_list("advertised.listeners").into_iter().filter_map(|entry| {
             let (name, address) = entry.split_once("://")?;
             let is_named = |listener: &Listener<'_>| listener.name.eq_ignore_ascii_case(name);
             listeners.iter().any(is_named).then(|| address.to_owned())
@@ -296,9 +283,9 @@ impl OwnController {
     }
 
     /// Checks whether a connection to `address` would reach this node's controller once it runs.
-    fn has(&self, address: &str) -> bool {
-        let mut written = self.bound.iter().chain(&self.advertised);
-        if written.any(|known| known.eq_ignore_ascii_case(address)) {
+    fn includes(&self, address: &str) -> bool {
+        let mut configured = self.bound.iter().chain(&self.advertised);
+        if configured.any(|own| own.eq_ignore_ascii_case(address)) {
             return true;
         }
         // Only an address of this host can be bound. Port 0 keeps the controller's port free.
@@ -306,7 +293,7 @@ impl OwnController {
         let resolve =
             |text: &str| Address::parse(text).map_or_default(|address| network::resolve(&address.host, address.port));
         self.bound.iter().any(|bound| {
-            let wildcard = parse(bound).filter(|(ip, _)| ip.is_unspecified());
+            let wildcard = parse_socket(bound).filter(|(ip, _)| ip.is_unspecified());
             resolve(address).iter().any(|socket| match wildcard {
                 Some((_, port)) => socket.port() == port && is_local(socket.ip()),
                 None => resolve(bound).contains(socket),
@@ -315,17 +302,18 @@ impl OwnController {
     }
 }
 
-/// Adds the `listeners` and `advertised.listeners` that Kafka `version` derives from older keys of `properties`.
+/// Adds the `listeners` and `advertised.listeners` that Kafka 2 builds from `host.name` and `port` if they are not set.
+/// Later releases ignore these keys.
 pub(crate) fn derive_listeners(properties: &mut BTreeMap<String, String>, version: KafkaVersion) {
     if version.major >= 3 {
         return;
     }
     for (key, prefix) in [("listeners", ""), ("advertised.listeners", "advertised.")] {
-        let own = |name: &str| properties.get(&format!("{prefix}{name}"));
-        if properties.contains_key(key) || own("host.name").or(own("port")).is_none() {
+        let prefixed = |name: &str| properties.get(&format!("{prefix}{name}"));
+        if properties.contains_key(key) || prefixed("host.name").or(prefixed("port")).is_none() {
             continue;
         }
-        let value = |name: &str| own(name).or(properties.get(name)).map(|text| text.trim());
+        let value = |name: &str| prefixed(name).or(properties.get(name)).map(|text| text.trim());
         let host = value("host.name").unwrap_or_default();
         let port = value("port").unwrap_or("9092");
         let listener = format!("PLAINTEXT://{host}:{port}");
@@ -340,9 +328,9 @@ mod tests {
     #[test]
     fn a_port_that_this_user_may_not_bind_is_reported_only_if_it_is_taken() {
         let denied = io::ErrorKind::PermissionDenied.into();
-        assert_eq!(obstacle(&denied, || None), None);
-        assert_eq!(obstacle(&denied, || Some("taken".into())).unwrap(), "taken");
-        assert!(obstacle(&io::ErrorKind::AddrInUse.into(), || None).is_some());
+        assert_eq!(broker_bind_error(&denied, || None), None);
+        assert_eq!(broker_bind_error(&denied, || Some("taken".into())).unwrap(), "taken");
+        assert!(broker_bind_error(&io::ErrorKind::AddrInUse.into(), || None).is_some());
     }
 
     #[test]
@@ -358,7 +346,7 @@ mod tests {
             (":9094", false),
             ("kafka.example:9092", false),
         ] {
-            assert_eq!(conflict(address, &taken).is_some(), is, "{address}");
+            assert_eq!(port_conflict(address, &taken).is_some(), is, "{address}");
         }
     }
 }

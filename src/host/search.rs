@@ -1,14 +1,8 @@
 //! Finds the broker from the command line, or else from the evidence on this host.
 //!
 //! A *candidate* is a broker that a command could work on. Most come from a *launch*: a process, unit, script or
-//! container that starts Kafka. A launch's *standing* says how strongly it shows that the broker exists. A log dir is
-//! *used* if it has a `meta.properties`.
-//!
-//! A stopped broker that no service starts is found by a configuration in a usual place whose log dirs were used. A
-//! broker whose configuration is unknown is found by the `meta.properties` of its log dirs.
-//!
-//! Among several nodes, one is chosen by the name of a container or by a node id. For access to its cluster, any one
-//! will do.
+//! container that starts Kafka. Others are found by a configuration in a usual place, or by their log dirs alone. A log
+//! dir is *used* if it has a `meta.properties`. Among several candidates, `--node` chooses by container name or id.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -18,23 +12,23 @@ use std::sync::{PoisonError, RwLock};
 use std::time::SystemTime;
 
 use super::identity::read_meta;
-use super::launch::{LastBroker, Launches, ReadConfig, Standing, engine_volumes, expand, usual_configs};
+use super::launch::{LastBroker, LaunchCertainty, Launches, ReadConfig, engine_volumes, expand_glob, usual_configs};
 use super::pod::Pod;
 use super::ports::{is_dedicated_controller, node_noun};
 use super::{BrokerCandidate, BrokerIdentity};
 use crate::context::{Context, ErrorCode, OpError};
-use crate::demo::MARKER;
+use crate::demo::DEMO_MARKER_FILE;
 use crate::disk::read_mounts;
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::quorum_state::QuorumState;
-use crate::observe::{is_protected, open_under, read_text};
+use crate::observe::{is_protected, path_under_root, read_small_text};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::{BrokerConfig, SettingSource, Sourced};
 use crate::terms::shell;
 
 /// The most configurations with unused log dirs that an error names.
-const MAX_OFFERS: usize = 3;
+const MAX_SUGGESTIONS: usize = 3;
 
 /// The value of `--node`. It is set before the settings are read, because parsing looks up the names of log dirs.
 static CHOSEN_NODE: RwLock<Option<String>> = RwLock::new(None);
@@ -77,9 +71,9 @@ pub(crate) struct SearchResult {
 }
 
 impl SearchResult {
-    /// Finds brokers like [`find_candidates`], also those with a value that Kafka rejects, so that a check can report it.
-    pub(crate) fn to_check(context: &Context) -> Result<Self, OpError> {
-        find(context, BrokerConfig::read_leniently_in)
+    /// Works like [`find_candidates`], but accepts a value that Kafka rejects, so that a check can report it.
+    pub(crate) fn find_leniently(context: &Context) -> Result<Self, OpError> {
+        find_chosen(context, BrokerConfig::read_leniently)
     }
 
     /// Adds a candidate, unless an earlier one has the same log dirs.
@@ -103,19 +97,20 @@ impl SearchResult {
 ///
 /// The file given with `--config` cannot be read, or no broker has the name given with `--node`.
 pub(crate) fn find_candidates(context: &Context) -> Result<SearchResult, OpError> {
-    find(context, BrokerConfig::read_in)
+    find_chosen(context, BrokerConfig::read)
 }
 
-fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
+/// Finds the brokers, and keeps those that `--node` names, if it is given.
+fn find_chosen(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
     let found = find_all(context, read)?;
     let Some(name) = chosen_node() else {
         return Ok(found);
     };
-    narrow(found, &name, || {
-        if context.settings.config.is_some() || context.settings.log_dirs.is_some() {
+    keep_named(found, &name, || {
+        if context.settings.config_file.is_some() || context.settings.log_dirs.is_some() {
             return SearchResult::default();
         }
-        let mut launches = Launches::of_host(context);
+        let mut launches = Launches::find_all(context);
         launches.found.clear();
         search(&launches, read)
     })
@@ -127,16 +122,16 @@ fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError
     for dir in log_dirs.iter_mut().flat_map(|dirs| &mut dirs.value) {
         *dir = absolute(dir);
     }
-    let candidate = match (&settings.config, log_dirs) {
-        (None, None) => return Ok(search(&Launches::of_host(context), read)),
-        (Some(config), None) => configured(context, config, read)?,
+    let candidate = match (&settings.config_file, log_dirs) {
+        (None, None) => return Ok(search(&Launches::find_all(context), read)),
+        (Some(config), None) => by_config(context, config, read)?,
         (Some(config), Some(log_dirs)) => {
-            let mut candidate = configured(context, config, read)?;
+            let mut candidate = by_config(context, config, read)?;
             candidate.replaced_log_dirs = std::mem::replace(&mut candidate.broker.log_dirs, log_dirs).value;
             candidate
         }
         // No search is needed: locks and open files show whether these log dirs are in use.
-        (None, Some(dirs)) => BrokerCandidate::new(dirs.source.to_string(), BrokerConfig::of_log_dirs(dirs)),
+        (None, Some(dirs)) => BrokerCandidate::new(dirs.source.to_string(), BrokerConfig::default_with_log_dirs(dirs)),
     };
     Ok(SearchResult { candidates: vec![candidate], notes: Vec::new() })
 }
@@ -144,25 +139,25 @@ fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError
 /// Returns the only candidate. If there is none or more than one, the error explains how to name a broker.
 pub(crate) fn only_candidate(found: SearchResult) -> Result<BrokerCandidate, OpError> {
     let SearchResult { mut candidates, notes } = found;
-    let noted = |error: OpError| notes.into_iter().fold(error, OpError::hint);
+    let with_notes = |error: OpError| notes.into_iter().fold(error, OpError::hint);
     match candidates.len() {
         1 => Ok(candidates.remove(0)),
-        0 => Err(noted(OpError::usage("no broker found on this host").code(ErrorCode::BrokerNotFound))
+        0 => Err(with_notes(OpError::usage("no broker found on this host").code(ErrorCode::BrokerNotFound))
             .hint("Pass its configuration (--config FILE) or its log dirs (--log-dirs A,B).")),
         several => {
             let error =
                 OpError::usage(format!("{several} brokers found on this host")).code(ErrorCode::BrokerAmbiguous);
-            Err(choice_lines(&candidates).into_iter().fold(noted(error), OpError::hint))
+            Err(choice_lines(&candidates).into_iter().fold(with_notes(error), OpError::hint))
         }
     }
 }
 
 /// Returns the broker of a given configuration, with its process and unit if they are found.
-fn configured(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) -> Result<BrokerCandidate, OpError> {
+fn by_config(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) -> Result<BrokerCandidate, OpError> {
     // Kafka's scripts keep the working directory, so a relative log dir is resolved against the current one.
     let cwd = Some(absolute(Path::new(".")));
-    let launch = Launches::of_host(context).of_config(&absolute(&config.value), cwd);
-    Ok(BrokerCandidate { found_by: config.source.to_string(), ..launch.candidate(read)? })
+    let launch = Launches::find_all(context).launch_for_config(&absolute(&config.value), cwd);
+    Ok(BrokerCandidate { found_by: config.source.to_string(), ..launch.read_candidate(read)? })
 }
 
 /// Searches from the strongest evidence to the weakest: launches, configurations in the usual places, log dirs on the
@@ -172,80 +167,90 @@ fn configured(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) ->
 /// broker cannot be inspected, because the real broker may then use other log dirs.
 fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     let mut found = SearchResult { candidates: Vec::new(), notes: launches.notes.clone() };
-    // First, the launches. Samples that a package has installed are kept aside in `packaged` until the end.
-    let mut packaged = Vec::new();
-    let is_unclear = launches.unclear_service.is_some();
-    for launch in launches.found.iter().filter(|launch| !is_unclear || launch.standing == Standing::Intended) {
-        match launches.completed(launch.clone()).candidate(read) {
-            Ok(candidate) if launch.standing == Standing::Intended || candidate.was_used() => found.add(candidate),
-            Ok(candidate) if launch.standing == Standing::Alternative && !is_temporary(&candidate) => {
-                found.add(candidate);
-            }
-            Ok(candidate) if launch.standing == Standing::Packaged => packaged.push(candidate),
-            Ok(_) => {}
-            Err(error) => found.note(error.message()),
-        }
-    }
-    if let several @ [_, _, ..] = found.candidates.as_mut_slice() {
-        // The paths and process ids of containers mean nothing to the operator who chooses.
-        for candidate in several {
-            let name = candidate.pid.and_then(|pid| launches.container_name(pid));
-            candidate.found_by.extend(name.map(|name| format!(" in container {name}")));
-        }
-    }
+    let packaged = add_launched(&mut found, launches, read);
     if !found.candidates.is_empty() {
         return found;
     }
-    if Pod::of_session().is_some() {
-        // Any other configuration is a sample of the image.
-        found.candidates = by_log_dirs(launches, &mut found.notes);
+    if Pod::current().is_some() {
+        // krescue runs inside the broker's pod, where any other configuration is a sample of the image.
+        found.candidates = search_volumes(launches, &mut found.notes);
         return found;
     }
-    // Next, the configurations in the usual places. A note so far means that something could not be inspected.
-    let has_gaps = !found.notes.is_empty();
-    let unused = add_configured(&mut found, launches, read);
-    if is_unclear {
+    // A note so far means that something could not be inspected.
+    let has_uninspected_launch = !found.notes.is_empty();
+    let unused = add_usual_configs(&mut found, launches, read);
+    if launches.ambiguous_service.is_some() {
         // A service starts an unknown configuration. Keep only the broker that krescue last saw running, and turn the
         // others into suggestions.
-        let last = launches.last.as_ref().map(|last| &last.config);
+        let last = launches.last_broker.as_ref().map(|last| &last.config);
         let others = found.candidates.extract_if(.., |candidate| candidate.broker.path.as_ref() != last);
-        found.notes.extend(others.filter_map(|other| offer(&other)));
+        found.notes.extend(others.filter_map(|other| config_suggestion(&other)));
     }
     if found.candidates.iter().any(|candidate| !is_temporary(candidate)) {
         return found;
     }
     // Log dirs without a configuration, or those in `/tmp`, may be a copy or left from an experiment. They are no
     // substitute for a broker that is there but cannot be inspected.
-    if has_gaps || found.candidates.is_empty() && !found.notes.is_empty() {
-        found.notes.extend(found.candidates.drain(..).filter_map(|candidate| offer(&candidate)));
+    let has_only_notes = found.candidates.is_empty() && !found.notes.is_empty();
+    if has_uninspected_launch || has_only_notes {
+        found.notes.extend(found.candidates.drain(..).filter_map(|candidate| config_suggestion(&candidate)));
     } else {
-        let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
-        let others = match last.filter(BrokerCandidate::was_used) {
-            Some(last) => vec![last],
-            None => by_log_dirs(launches, &mut found.notes),
-        };
-        let known: BTreeSet<PathBuf> = found.candidates.iter().flat_map(BrokerCandidate::real_log_dirs).collect();
-        found.candidates.extend(others.into_iter().filter(|other| other.real_log_dirs().is_disjoint(&known)));
+        add_without_config(&mut found, launches);
     }
-    // Last, the configurations with unused log dirs. Beside another broker, those that are no samples count too. If
-    // nothing else was found, the `packaged` ones count, and the `unused` ones are only suggested.
-    let is_empty = found.candidates.is_empty();
-    for candidate in packaged {
-        if is_empty || !is_sample(&candidate) {
+    // The configurations with unused log dirs come last. If a broker was found, those that are not samples join it.
+    if !found.candidates.is_empty() {
+        for candidate in packaged.into_iter().chain(unused).filter(|candidate| !is_sample(candidate)) {
             found.add(candidate);
         }
+        return found;
+    }
+    for candidate in packaged {
+        found.add(candidate);
     }
     if found.candidates.is_empty() {
         add_working_dir(&mut found, launches, read);
     }
     if found.candidates.is_empty() {
-        unused.iter().filter_map(offer).take(MAX_OFFERS).for_each(|text| found.note(text));
-    } else if !is_empty {
-        for candidate in unused.into_iter().filter(|candidate| !is_sample(candidate)) {
-            found.add(candidate);
-        }
+        unused.iter().filter_map(config_suggestion).take(MAX_SUGGESTIONS).for_each(|text| found.note(text));
     }
     found
+}
+
+/// Adds the brokers of the convincing launches: those that someone set up (`Intended`), that have a used log dir, or
+/// that are one of a script's commands (`Alternative`). Returns those that may be a package's sample (`Packaged`).
+fn add_launched(found: &mut SearchResult, launches: &Launches, read: ReadConfig) -> Vec<BrokerCandidate> {
+    let mut packaged = Vec::new();
+    // An ambiguous service starts a broker with a configuration that krescue cannot work out.
+    let knows_all_configs = launches.ambiguous_service.is_none();
+    for launch in
+        launches.found.iter().filter(|launch| knows_all_configs || launch.certainty == LaunchCertainty::Intended)
+    {
+        match (launches.with_missing_details(launch.clone()).read_candidate(read), launch.certainty) {
+            (Ok(candidate), LaunchCertainty::Intended) => found.add(candidate),
+            (Ok(candidate), _) if candidate.has_used_log_dir() => found.add(candidate),
+            (Ok(candidate), LaunchCertainty::Alternative) if !is_temporary(&candidate) => found.add(candidate),
+            (Ok(candidate), LaunchCertainty::Packaged) => packaged.push(candidate),
+            (Ok(_), _) => {}
+            (Err(error), _) => found.note(error.message_with_cause()),
+        }
+    }
+    if found.candidates.len() > 1 {
+        // The paths and process ids of containers mean nothing to the operator who chooses.
+        for candidate in &mut found.candidates {
+            let name = candidate.pid.and_then(|pid| launches.container_name(pid));
+            candidate.found_by.extend(name.map(|name| format!(" in container {name}")));
+        }
+    }
+    packaged
+}
+
+/// Adds the brokers that are known only by their log dirs: the one that last ran, or else those on the volumes.
+fn add_without_config(found: &mut SearchResult, launches: &Launches) {
+    let last =
+        launches.last_broker.as_ref().map(LastBroker::candidate_by_log_dirs).filter(BrokerCandidate::has_used_log_dir);
+    let others = last.map_or_else(|| search_volumes(launches, &mut found.notes), |last| vec![last]);
+    let found_dirs: BTreeSet<PathBuf> = found.candidates.iter().flat_map(BrokerCandidate::real_log_dirs).collect();
+    found.candidates.extend(others.into_iter().filter(|other| other.real_log_dirs().is_disjoint(&found_dirs)));
 }
 
 fn is_temporary(candidate: &BrokerCandidate) -> bool {
@@ -258,9 +263,9 @@ fn is_sample(candidate: &BrokerCandidate) -> bool {
 }
 
 /// Returns a note that suggests `--config` for a configuration that the search has not chosen.
-fn offer(candidate: &BrokerCandidate) -> Option<String> {
+fn config_suggestion(candidate: &BrokerCandidate) -> Option<String> {
     let path = candidate.broker.path.as_ref()?;
-    let doubt = if candidate.was_used() {
+    let doubt = if candidate.has_used_log_dir() {
         "which a trial or an earlier setup may have left"
     } else {
         "which is new, not mounted or never used"
@@ -294,25 +299,29 @@ struct NodeNames {
 
 impl NodeNames {
     fn of(candidate: &BrokerCandidate) -> Self {
-        Self { container: candidate.container_name(), id: candidate.node_id(&identity(candidate)) }
+        Self { container: candidate.container_name(), id: candidate.node_id(&read_identity(candidate)) }
     }
 
-    fn has(&self, name: &str) -> bool {
+    fn includes(&self, name: &str) -> bool {
         self.container.as_deref() == Some(name) || self.id.is_some_and(|id| name.parse() == Ok(id))
     }
 }
 
-fn identity(candidate: &BrokerCandidate) -> BrokerIdentity {
+fn read_identity(candidate: &BrokerCandidate) -> BrokerIdentity {
     BrokerIdentity::read(&candidate.broker.log_dirs.value)
 }
 
-/// Keeps the candidates that are named `name`. If there is none, it calls `weaker` to search without the launches,
+/// Keeps the candidates that are named `name`. If there is none, `fallback` searches without the launches,
 /// because a search stops at its strongest evidence and may not have reached that broker.
-fn narrow(mut found: SearchResult, name: &str, weaker: impl FnOnce() -> SearchResult) -> Result<SearchResult, OpError> {
-    let is_named = |candidate: &BrokerCandidate| NodeNames::of(candidate).has(name);
+fn keep_named(
+    mut found: SearchResult,
+    name: &str,
+    fallback: impl FnOnce() -> SearchResult,
+) -> Result<SearchResult, OpError> {
+    let is_named = |candidate: &BrokerCandidate| NodeNames::of(candidate).includes(name);
     let (mut named, others): (Vec<_>, Vec<_>) = found.candidates.into_iter().partition(is_named);
     if named.is_empty() {
-        named = weaker().candidates.into_iter().filter(is_named).collect();
+        named = fallback().candidates.into_iter().filter(is_named).collect();
     }
     if named.is_empty() {
         let text = format!("no broker on this host has the container name or node id {}", shell::quote(name));
@@ -326,18 +335,18 @@ fn narrow(mut found: SearchResult, name: &str, weaker: impl FnOnce() -> SearchRe
 /// Returns one line for each candidate: the option that selects it, and what distinguishes it from the others.
 fn choice_lines(candidates: &[BrokerCandidate]) -> Vec<String> {
     let names: Vec<NodeNames> = candidates.iter().map(NodeNames::of).collect();
-    let is_unique = |name: &String| names.iter().filter(|other| other.has(name)).count() == 1;
+    let is_unique = |name: &String| names.iter().filter(|other| other.includes(name)).count() == 1;
     let mut lines = Vec::new();
-    for (candidate, own) in candidates.iter().zip(&names) {
-        let name = own.container.clone().into_iter().chain(own.id.map(|id| id.to_string())).find(is_unique);
+    for (candidate, own_names) in candidates.iter().zip(&names) {
+        let name = own_names.container.clone().into_iter().chain(own_names.id.map(|id| id.to_string())).find(is_unique);
         let option = match (name, &candidate.broker.path) {
             (Some(name), _) => format!("--node {}", shell::quote(name)),
             (None, Some(path)) => format!("--config {}", shell::quote(path)),
             (None, None) => format!("--log-dirs {}", shell::quote(candidate.label())),
         };
         let role = node_noun(&candidate.broker);
-        let node = own.id.map_or_default(|id| format!("{role} {id}, "));
-        let state = if candidate.was_used() { "" } else { ", new or not mounted" };
+        let node = own_names.id.map_or_default(|id| format!("{role} {id}, "));
+        let state = if candidate.has_used_log_dir() { "" } else { ", new or not mounted" };
         lines.push(format!("{option}  ({node}{}; log dirs: {}{state})", candidate.found_by, candidate.log_dirs_text()));
     }
     lines
@@ -350,12 +359,13 @@ pub(crate) struct ClusterEntry {
     pub(crate) is_arbitrary: bool,
 }
 
-/// Returns the only node, or any broker if all nodes belong to one cluster. A running one is preferred.
+/// Returns the only node, or any broker if all nodes belong to one cluster.
 pub(crate) fn cluster_entry(found: SearchResult) -> Result<ClusterEntry, OpError> {
     let clusters: BTreeSet<Option<String>> =
-        found.candidates.iter().map(|candidate| identity(candidate).cluster_id).collect();
+        found.candidates.iter().map(|candidate| read_identity(candidate).cluster_id).collect();
     let is_one_cluster = clusters.len() == 1 && !clusters.contains(&None);
     let is_broker = |candidate: &&BrokerCandidate| !is_dedicated_controller(&candidate.broker);
+    // A broker ranks before a controller, then a running node, then one whose configuration is known.
     let rank = |candidate: &&BrokerCandidate| {
         (!is_broker(candidate), candidate.pid.is_none(), candidate.broker.path.is_none())
     };
@@ -381,10 +391,11 @@ struct ConfigRank {
     has_other_name: bool,
 }
 
-/// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of the configurations that share a
-/// log dir, only those with the best evidence count. Returns the main configurations whose log dirs are unused.
-fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfig) -> Vec<BrokerCandidate> {
-    let last = launches.last.as_ref().map(|last| &last.config).filter(|config| config.is_file());
+/// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of those that share a log
+/// dir, only the best ranked count. Returns the likely configurations whose log dirs are unused. A file has a `place`
+/// if its path is a well-known one. Any other was found only by its name, so it must have a broker's key.
+fn add_usual_configs(found: &mut SearchResult, launches: &Launches, read: ReadConfig) -> Vec<BrokerCandidate> {
+    let last = launches.last_broker.as_ref().map(|last| &last.config).filter(|config| config.is_file());
     let usual = usual_configs(&launches.root, &mut found.notes);
     let usual = usual.into_iter().filter(|(path, _)| Some(path) != last);
     let mut ranked = Vec::new();
@@ -392,11 +403,11 @@ fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfi
     for (path, place) in last.map(|config| (config.clone(), Some(0))).into_iter().chain(usual) {
         // Kafka's scripts are usually run from the installation.
         let home = path.ancestors().find(|dir| dir.join("bin").is_dir());
-        let launch = launches.of_config(&path, home.map(Path::to_owned));
-        let candidate = match launch.candidate(read) {
+        let launch = launches.launch_for_config(&path, home.map(Path::to_owned));
+        let candidate = match launch.read_candidate(read) {
             Ok(candidate) => candidate,
             Err(error) => {
-                found.note(error.message());
+                found.note(error.message_with_cause());
                 continue;
             }
         };
@@ -404,22 +415,23 @@ fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfi
         if place.is_none() && !has_broker_key(broker) {
             continue;
         }
+        let is_last_run = Some(&path) == last;
         let rank = ConfigRank {
-            is_not_last_run: Some(&path) != last,
+            is_not_last_run: !is_last_run,
             contradicts_log_dirs: contradicts_log_dirs(broker),
             place: place.unwrap_or(usize::MAX),
-            last_logged: Reverse(launch.server_log().and_then(|stat| stat.metadata().ok()?.modified().ok())),
+            last_logged: Reverse(launch.newest_server_log().and_then(|log| log.metadata().ok()?.modified().ok())),
             has_other_name: !path.ends_with("server.properties"),
         };
-        // A broker that ran counts even if its disk is gone, unless there is another one.
-        if candidate.was_used() || !rank.is_not_last_run {
+        // The broker that last ran counts even if its disk is gone. It is dropped below if another broker is found.
+        if candidate.has_used_log_dir() || is_last_run {
             ranked.push((rank, candidate));
         } else if place.is_some() || !rank.has_other_name {
             unused.push(candidate);
         }
     }
     if ranked.len() > 1 {
-        ranked.retain(|(_, candidate)| candidate.was_used());
+        ranked.retain(|(_, candidate)| candidate.has_used_log_dir());
     }
     for (rank, candidate) in &ranked {
         let dirs = candidate.real_log_dirs();
@@ -436,7 +448,7 @@ fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfi
 /// Adds the broker of `./server.properties`, the weakest evidence. If its log dirs are unused or the search has noted a
 /// problem, the file is only suggested in a note, because it may be an old copy.
 fn add_working_dir(found: &mut SearchResult, launches: &Launches, read: ReadConfig) {
-    let Ok(dir) = std::env::current_dir().map(|dir| open_under(&launches.root, &dir)) else { return };
+    let Ok(dir) = std::env::current_dir().map(|dir| path_under_root(&launches.root, &dir)) else { return };
     let path = dir.join("server.properties");
     if !path.is_file() {
         return;
@@ -450,11 +462,11 @@ fn add_working_dir(found: &mut SearchResult, launches: &Launches, read: ReadConf
             shell::quote(&path)
         ));
     }
-    match launches.of_config(&path, Some(dir)).candidate(read) {
+    match launches.launch_for_config(&path, Some(dir)).read_candidate(read) {
         Ok(candidate) if !has_broker_key(&candidate.broker) => {}
-        Ok(candidate) if candidate.was_used() && found.notes.is_empty() => found.add(candidate),
-        Ok(candidate) => offer(&candidate).into_iter().for_each(|text| found.note(text)),
-        Err(error) => found.note(error.message()),
+        Ok(candidate) if candidate.has_used_log_dir() && found.notes.is_empty() => found.add(candidate),
+        Ok(candidate) => config_suggestion(&candidate).into_iter().for_each(|text| found.note(text)),
+        Err(error) => found.note(error.message_with_cause()),
     }
 }
 
@@ -464,11 +476,12 @@ fn has_broker_key(broker: &BrokerConfig) -> bool {
 
 /// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.
 fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
-    let configured = broker.id().filter(|id| *id >= 0);
+    let configured = broker.node_id().filter(|id| *id >= 0);
     let mut metas = broker.log_dirs.value.iter().filter_map(|dir| read_meta(dir));
     let has_other_identity = metas.any(|meta| {
-        configured.zip(meta.node_id).is_some_and(|(ours, stored)| ours != stored)
-            || broker.uses_zookeeper() == (meta.version == MetaPropertiesVersion::V1)
+        let has_other_id = configured.zip(meta.node_id).is_some_and(|(ours, stored)| ours != stored);
+        let is_kraft_dir = meta.version == MetaPropertiesVersion::V1;
+        has_other_id || broker.uses_zookeeper() == is_kraft_dir
     });
     let is_dynamic = broker.metadata_dir().and_then(|dir| is_dynamic_quorum(&dir.join(METADATA_LOG_DIR)));
     let is_static = broker.properties.contains_key("controller.quorum.voters");
@@ -478,28 +491,28 @@ fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
 /// Checks whether the metadata log belongs to a dynamic quorum, which writes version 1 of `quorum-state`. Before its
 /// first startup, such a quorum has only the snapshot with its voters. Returns `None` if neither file shows it.
 fn is_dynamic_quorum(metadata_log: &Path) -> Option<bool> {
-    let Ok(state) = read_text(&metadata_log.join("quorum-state")) else {
+    let Ok(state) = read_small_text(&metadata_log.join("quorum-state")) else {
         let first_snapshot = metadata_log.join("00000000000000000000-0000000000.checkpoint");
         return first_snapshot.exists().then_some(true);
     };
     Some(QuorumState::parse(state.as_bytes()).ok()?.data_version > 0)
 }
 
-/// Returns one broker for each node that has log dirs on this host's volumes. If one log dir is a copy of another, each is a
-/// broker of its own, so that the operator chooses.
-fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<BrokerCandidate> {
+/// Returns one broker for each node that has log dirs on this host's volumes. If one log dir is a copy of another, each
+/// is a broker of its own, so that the operator chooses.
+fn search_volumes(launches: &Launches, notes: &mut Vec<String>) -> Vec<BrokerCandidate> {
     let root = launches.root.as_path();
-    let mut starts = launches.unconfigured_volumes();
-    starts.extend(DATA_DIRS.iter().flat_map(|pattern| expand(root, pattern, notes)));
-    starts.extend(engine_volumes(root, notes).iter().map(|volume| volume.dir().to_owned()));
+    let mut search_roots = launches.unconfigured_volumes();
+    search_roots.extend(DATA_DIRS.iter().flat_map(|pattern| expand_glob(root, pattern, notes)));
+    search_roots.extend(engine_volumes(root, notes).iter().map(|volume| volume.dir().to_owned()));
     let volumes = read_mounts().into_iter().filter(|mount| FILE_SYSTEMS.contains(&mount.fs_type.as_str()));
-    starts.extend(volumes.map(|mount| mount.mount_point).filter(|point| is_data_volume(root, point)));
-    let mut seen = BTreeSet::new();
+    search_roots.extend(volumes.map(|mount| mount.mount_point).filter(|point| is_data_volume(root, point)));
+    let mut seen_inodes = BTreeSet::new();
     let mut by_identity: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
-    for dir in starts.iter().flat_map(|start| log_dirs_below(start, notes)) {
-        if let (Some(meta), Ok(found)) = (read_meta(&dir), dir.metadata())
+    for dir in search_roots.iter().flat_map(|start| log_dirs_below(start, notes)) {
+        if let (Some(meta), Ok(stat)) = (read_meta(&dir), dir.metadata())
             && meta.node_id.is_some()
-            && seen.insert((found.dev(), found.ino()))
+            && seen_inodes.insert((stat.dev(), stat.ino()))
         {
             by_identity.entry((meta.cluster_id, meta.node_id)).or_default().push(dir);
         }
@@ -510,7 +523,7 @@ fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<BrokerCandid
     let candidate = |dirs| {
         let how = format!("a search for {META_PROPERTIES}");
         let dirs = Sourced::new(dirs, SettingSource::Detected { how: how.clone() });
-        BrokerCandidate::new(how, BrokerConfig::of_log_dirs(dirs))
+        BrokerCandidate::new(how, BrokerConfig::default_with_log_dirs(dirs))
     };
     brokers.map(candidate).collect()
 }
@@ -529,10 +542,10 @@ fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
     let mut entries_left = MAX_ENTRIES;
     while let Some((dir, depth)) = queue.pop_front() {
         // The state dir holds backups, and a demo's folder holds a broker that never ran here.
-        if dir.ends_with("krescue") || dir.join(MARKER).exists() {
+        if dir.ends_with("krescue") || dir.join(DEMO_MARKER_FILE).exists() {
             continue;
         }
-        if !expand(&dir, META_PROPERTIES, notes).is_empty() {
+        if !expand_glob(&dir, META_PROPERTIES, notes).is_empty() {
             found.push(dir);
         } else if depth < MAX_DEPTH {
             for entry in dir.read_dir().into_iter().flatten().flatten().take(entries_left) {
@@ -568,7 +581,6 @@ mod tests {
         fs::write(path, text).unwrap();
     }
 
-    /// A host with a broker's configuration at `config`, its log dir used.
     fn add_broker(root: &Path, name: &str) -> PathBuf {
         let data = root.join(name).join("data");
         write(root, &format!("{name}/data/meta.properties"), "version=1\n");
@@ -585,7 +597,7 @@ mod tests {
     }
 
     fn found_in(root: &Path) -> SearchResult {
-        search(&Launches::under(root), BrokerConfig::read_in)
+        search(&Launches::find_under_root(root), BrokerConfig::read)
     }
 
     #[test]
@@ -658,8 +670,8 @@ mod tests {
         let root = tmp.path();
         let config = add_broker(root, "opt/kafka");
         write(root, "opt/kafka/libs/kafka_2.13-3.9.1.jar", "");
-        let launch = Launches::under(root).of_config(&config, None);
-        let candidate = launch.candidate(BrokerConfig::read_in).unwrap();
+        let launch = Launches::find_under_root(root).launch_for_config(&config, None);
+        let candidate = launch.read_candidate(BrokerConfig::read).unwrap();
         assert_eq!(candidate.jar.unwrap().0.version.to_string(), "3.9.1");
     }
 }

@@ -7,26 +7,24 @@ use std::path::Path;
 
 use super::BrokerCandidate;
 use super::identity::read_meta;
-use super::launch::{Launch, docker_dir, image_versions};
+use super::launch::{Launch, docker_data_root, image_versions};
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::log::FindingCode;
 use crate::metadata::release_support::release_with_highest_level;
 use crate::observe::server_log::LastRun;
 use crate::plan::RecoveryPlan;
-use crate::plan::version_source::guessed;
+use crate::plan::version_source::source_of_guess;
 use crate::settings::Settings;
 use crate::terms::KafkaVersion;
 
 /// The oldest level of `metadata.version` that brokers from 4.0 on read (3.3-IV3).
-const OLDEST_OF_4: i16 = 7;
-/// The last Kafka version with ZooKeeper mode.
-const NEWEST_OF_3: KafkaVersion = KafkaVersion::new(3, 9, 0);
+const MIN_LEVEL_FOR_KAFKA_4: i16 = 7;
+const LAST_WITH_ZOOKEEPER: KafkaVersion = KafkaVersion::new(3, 9, 0);
 
 /// The kinds of damage whose recovery differs between patch releases of one series, such as 3.7.0 and 3.7.1.
-const PATCH_DEPENDENT: [FindingCode; 3] =
+const PATCH_DEPENDENT_DAMAGE: [FindingCode; 3] =
     [FindingCode::OffsetOverflow, FindingCode::PartitionMetadata, FindingCode::StrayPartition];
 
-/// How a Kafka version was determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VersionBasis {
     /// The operator gave it with `--kafka-version`.
@@ -34,7 +32,7 @@ pub(crate) enum VersionBasis {
     /// It was read from the names of the broker's jars.
     Detected,
     /// It is a guess. A plan that depends on the version can be shown but not applied.
-    Assumed,
+    Guessed,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,11 +46,11 @@ pub(crate) struct VersionChoice {
 
 impl VersionChoice {
     pub(super) fn guess(version: KafkaVersion, evidence: &str) -> Self {
-        Self { version, source: guessed(evidence), basis: VersionBasis::Assumed }
+        Self { version, source: source_of_guess(evidence), basis: VersionBasis::Guessed }
     }
 
     pub(crate) fn is_guess(&self) -> bool {
-        self.basis == VersionBasis::Assumed
+        self.basis == VersionBasis::Guessed
     }
 }
 
@@ -67,7 +65,7 @@ pub(crate) fn choose_version(
         return VersionChoice { version: given.value, source: given.source.to_string(), basis: VersionBasis::Given };
     }
     if let Some((jar, place)) = &candidate.jar {
-        let vendor = jar.vendor.as_ref().map(|vendor| format!(", {vendor}"));
+        let vendor = jar.vendor_version.as_ref().map(|vendor| format!(", {vendor}"));
         return VersionChoice {
             version: jar.version,
             source: format!("{} {place}{}", jar.jar, vendor.unwrap_or_default()),
@@ -75,13 +73,15 @@ pub(crate) fn choose_version(
         };
     }
     match metadata_version {
-        Some(level) => by_level(level),
-        None if uses_zookeeper(candidate) => VersionChoice::guess(NEWEST_OF_3, "newest known with ZooKeeper mode"),
+        Some(level) => guess_from_level(level),
+        None if uses_zookeeper(candidate) => {
+            VersionChoice::guess(LAST_WITH_ZOOKEEPER, "newest known with ZooKeeper mode")
+        }
         None => VersionChoice::guess(KafkaVersion::NEWEST_KNOWN, "newest known"),
     }
 }
 
-/// Returns whether the broker is in ZooKeeper mode, by its configuration or else by the `meta.properties` of its log dirs.
+/// Checks whether the broker is in ZooKeeper mode, by its configuration or else by its `meta.properties` files.
 fn uses_zookeeper(candidate: &BrokerCandidate) -> bool {
     let broker = &candidate.broker;
     if broker.path.is_some() {
@@ -97,8 +97,8 @@ fn uses_zookeeper(candidate: &BrokerCandidate) -> bool {
 }
 
 /// Returns the newest version that reads `level`. It is a guess, because several versions do.
-fn by_level(level: i16) -> VersionChoice {
-    let version = if level < OLDEST_OF_4 { NEWEST_OF_3 } else { KafkaVersion::NEWEST_KNOWN };
+fn guess_from_level(level: i16) -> VersionChoice {
+    let version = if level < MIN_LEVEL_FOR_KAFKA_4 { LAST_WITH_ZOOKEEPER } else { KafkaVersion::NEWEST_KNOWN };
     VersionChoice::guess(version, &format!("newest known that reads metadata.version level {level}"))
 }
 
@@ -118,58 +118,55 @@ impl LastRelease {
     /// metadata. `level` is the highest `metadata.version` with which the broker has registered, and rules out the
     /// releases of other series.
     pub(super) fn find(candidate: &BrokerCandidate, launch: &Launch, level: Option<i16>) -> Option<Self> {
-        let registered = level.and_then(release_with_highest_level);
-        let fits = |version: &KafkaVersion| match registered {
+        let known_series = level.and_then(release_with_highest_level);
+        let fits = |version: &KafkaVersion| match known_series {
             Some(series) => (version.major, version.minor) == (series.major, series.minor),
             None => version.major < 4 || !uses_zookeeper(candidate),
         };
         let exact = |version, evidence: &str| Self { version, evidence: evidence.to_owned(), is_exact: true };
-        let of_log =
+        let from_server_log =
             || Some(exact(logged_version(candidate, launch).filter(fits)?, "the server log names that version"));
-        let of_memory = || {
+        let from_last_jar = || {
             // Trust the jar that krescue last saw only in a container, or if the metadata confirms its series.
             // Elsewhere, missing jars suggest an upgrade, after which the broker may have run with another version.
-            let jar = launch
-                .last_jar
-                .as_ref()
-                .filter(|jar| (launch.is_in_container() || registered.is_some()) && fits(&jar.version))?;
+            let is_trusted = launch.is_in_container() || known_series.is_some();
+            let jar = launch.last_jar.as_ref().filter(|jar| is_trusted && fits(&jar.version))?;
             Some(exact(jar.version, &format!("the broker last ran with {}", jar.jar)))
         };
-        let of_images = || {
+        let from_docker_images = || {
+            // Docker's images are evidence only for log dirs in one of its volumes.
             let root = Path::new("/");
-            candidate.broker.log_dirs.value.first().filter(|dir| dir.starts_with(docker_dir(root)))?;
+            candidate.broker.log_dirs.value.first().filter(|dir| dir.starts_with(docker_data_root(root)))?;
             let mut versions = image_versions(root).into_iter().filter(fits);
             let only = versions.next()?;
-            if versions.next().is_some() {
-                return None;
-            }
-            Some(exact(only, "no other image of Docker fits the log dirs"))
+            versions.next().is_none().then(|| exact(only, "no other image of Docker fits the log dirs"))
         };
-        let of_metadata = || {
-            let KafkaVersion { major, minor, .. } = registered?;
+        let from_metadata = || {
+            let KafkaVersion { major, minor, .. } = known_series?;
             // Assume patch 1 for the series 3.6 to 4.0, whose recovery changed with that patch, and 0 for the others.
-            let version = KafkaVersion::new(major, minor, ((3, 6)..=(4, 0)).contains(&(major, minor)).into());
+            let differs_by_patch = ((3, 6)..=(4, 0)).contains(&(major, minor));
+            let version = KafkaVersion::new(major, minor, differs_by_patch.into());
             let evidence = format!("the metadata shows that the broker last ran with {major}.{minor}");
-            Some(Self { version, evidence, is_exact: version.patch == 0 })
+            Some(Self { version, evidence, is_exact: !differs_by_patch })
         };
-        of_log().or_else(of_memory).or_else(of_images).or_else(of_metadata)
+        from_server_log().or_else(from_last_jar).or_else(from_docker_images).or_else(from_metadata)
     }
 
     /// Checks whether this guess is certain enough for `plan`. It is if the release is known exactly, or if its series
     /// is known and the plan has no damage that patch releases treat differently.
-    pub(super) fn is_enough_for(&self, plan: &RecoveryPlan) -> bool {
+    pub(super) fn is_certain_enough_for(&self, plan: &RecoveryPlan) -> bool {
         let mut findings = plan.partitions().flat_map(|partition| &partition.findings);
-        self.is_exact || !findings.any(|finding| PATCH_DEPENDENT.contains(&finding.code))
+        self.is_exact || !findings.any(|finding| PATCH_DEPENDENT_DAMAGE.contains(&finding.code))
     }
 }
 
 /// Returns the version in the server log's last run. Brokers that share an installation also share its log, so the run
 /// must name one of this broker's log dirs.
 fn logged_version(candidate: &BrokerCandidate, launch: &Launch) -> Option<KafkaVersion> {
-    let run = LastRun::read(launch.server_log()?).ok()??;
+    let run = LastRun::read(launch.newest_server_log()?).ok()??;
     let version = run.version?;
-    let mut ours = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
-    let is_ours = ours.any(|dir| run.log_dirs.iter().any(|named| dir == Path::new(named)));
+    let mut our_dirs = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
+    let is_ours = our_dirs.any(|dir| run.log_dirs.iter().any(|logged| dir == Path::new(logged)));
     is_ours.then_some(version)
 }
 
@@ -179,8 +176,8 @@ mod tests {
 
     #[test]
     fn a_metadata_version_is_a_guess() {
-        assert_eq!(by_level(21).version, KafkaVersion::NEWEST_KNOWN);
-        assert_eq!(by_level(21).basis, VersionBasis::Assumed);
-        assert_eq!(by_level(4).version, KafkaVersion::new(3, 9, 0));
+        assert_eq!(guess_from_level(21).version, KafkaVersion::NEWEST_KNOWN);
+        assert_eq!(guess_from_level(21).basis, VersionBasis::Guessed);
+        assert_eq!(guess_from_level(4).version, KafkaVersion::new(3, 9, 0));
     }
 }

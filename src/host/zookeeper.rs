@@ -14,13 +14,12 @@ use crate::metadata::MetadataImage;
 use crate::settings::BrokerConfig;
 
 /// How long an answer is used again, so that the steps of one command read ZooKeeper once.
-const REUSE: Duration = Duration::from_secs(5);
+const MAX_ANSWER_AGE: Duration = Duration::from_secs(5);
 
 /// What the ZooKeeper of a broker's configuration answered.
 #[derive(Debug, Clone)]
 pub(crate) struct ZooKeeperReading {
-    /// The value of `zookeeper.connect`.
-    pub(crate) connect: String,
+    pub(crate) connect_string: String,
     pub(crate) outcome: ZooKeeperOutcome,
 }
 
@@ -38,32 +37,31 @@ pub(crate) enum ZooKeeperOutcome {
     Confirmed(Arc<ZooKeeperCluster>),
 }
 
-/// The metadata of a cluster in ZooKeeper.
 #[derive(Debug)]
 pub(crate) struct ZooKeeperCluster {
     id: Option<String>,
     pub(crate) image: Arc<MetadataImage>,
     /// The path of each znode that the image lacks, with the cause.
-    pub(crate) unusable: Vec<(String, String)>,
+    pub(crate) unusable_znodes: Vec<(String, String)>,
 }
 
 type ZooKeeperAnswer = Result<Arc<ZooKeeperCluster>, ZooKeeperError>;
 
 impl ZooKeeperReading {
     /// Reads the ZooKeeper of `broker`, whose log dirs have `cluster_id`. Returns `None` if it names none.
-    pub(crate) fn of(broker: &BrokerConfig, cluster_id: Option<&str>) -> Option<Self> {
+    pub(crate) fn query(broker: &BrokerConfig, cluster_id: Option<&str>) -> Option<Self> {
         let connect = broker.properties.get("zookeeper.connect")?.trim();
-        let outcome = match ensemble(broker, connect).map(|ensemble| read(&ensemble)) {
+        let outcome = match ensemble_to_ask(broker, connect).map(|ensemble| read_cached(&ensemble)) {
             Err(why) => ZooKeeperOutcome::NotRead(why),
             Ok(Err(error)) => ZooKeeperOutcome::Failed(error),
             Ok(Ok(cluster)) => match (cluster.id.clone(), cluster_id) {
                 (None, _) => ZooKeeperOutcome::Empty,
                 (Some(theirs), None) => ZooKeeperOutcome::Unconfirmed(theirs),
                 (Some(theirs), Some(ours)) if theirs != ours => ZooKeeperOutcome::OtherCluster(theirs),
-                (Some(_), Some(_)) => if_complete(cluster),
+                (Some(_), Some(_)) => confirm_if_complete(cluster),
             },
         };
-        Some(Self { connect: connect.to_owned(), outcome })
+        Some(Self { connect_string: connect.to_owned(), outcome })
     }
 
     /// Returns the cluster's metadata, or a clause that says why there is none.
@@ -78,24 +76,23 @@ impl ZooKeeperReading {
             }
             ZooKeeperOutcome::OtherCluster(theirs) => format!("has another cluster, {theirs}"),
         };
-        Err(format!("ZooKeeper at {} {why}", self.connect))
+        Err(format!("ZooKeeper at {} {why}", self.connect_string))
     }
 }
 
 /// Accepts `cluster` unless it lacks more than dynamic broker settings, which a secured ZooKeeper protects.
 ///
 /// A topic that is missing from the image would count as deleted.
-fn if_complete(cluster: Arc<ZooKeeperCluster>) -> ZooKeeperOutcome {
-    let mut unusable = cluster.unusable.iter();
-    match unusable.find(|(path, _)| !path.contains("/config/brokers")) {
+fn confirm_if_complete(cluster: Arc<ZooKeeperCluster>) -> ZooKeeperOutcome {
+    match cluster.unusable_znodes.iter().find(|(path, _)| !path.contains("/config/brokers")) {
         Some((path, cause)) => ZooKeeperOutcome::NotRead(format!("{path} is unusable ({cause})")),
         None => ZooKeeperOutcome::Confirmed(cluster),
     }
 }
 
 /// Returns the servers to ask, or why krescue cannot ask them.
-fn ensemble(broker: &BrokerConfig, connect: &str) -> Result<Ensemble, String> {
-    if network::disabled().is_some() {
+fn ensemble_to_ask(broker: &BrokerConfig, connect: &str) -> Result<Ensemble, String> {
+    if network::why_disabled().is_some() {
         return Err("this session uses no network".to_owned());
     }
     if broker.is_enabled("zookeeper.ssl.client.enable") {
@@ -107,22 +104,22 @@ fn ensemble(broker: &BrokerConfig, connect: &str) -> Result<Ensemble, String> {
     Ensemble::parse(connect).map_err(|cause| format!("zookeeper.connect is invalid: {cause}"))
 }
 
-fn read(ensemble: &Ensemble) -> ZooKeeperAnswer {
+fn read_cached(ensemble: &Ensemble) -> ZooKeeperAnswer {
     static LAST: Mutex<Option<(Ensemble, Instant, ZooKeeperAnswer)>> = Mutex::new(None);
     // Other threads wait for this answer instead of asking too.
     let mut last = lock(&LAST);
-    if let Some((asked, at, answer)) = last.as_ref()
-        && asked == ensemble
-        && at.elapsed() < REUSE
+    if let Some((last_ensemble, at, answer)) = last.as_ref()
+        && last_ensemble == ensemble
+        && at.elapsed() < MAX_ANSWER_AGE
     {
         return answer.clone();
     }
     let at = clock::now();
-    let answer = ensemble.read().map(|znodes| {
+    let answer = ensemble.read_znodes().map(|znodes| {
         Arc::new(ZooKeeperCluster {
-            image: Arc::new(MetadataImage::of_znodes(&znodes, at)),
+            image: Arc::new(MetadataImage::from_znodes(&znodes, at)),
             id: znodes.cluster_id,
-            unusable: znodes.unusable,
+            unusable_znodes: znodes.unusable,
         })
     });
     tracing::debug!(?ensemble, error = ?answer.as_ref().err(), "read ZooKeeper");

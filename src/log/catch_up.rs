@@ -27,7 +27,6 @@ pub(crate) struct FollowerPart {
     pub(crate) bytes: u64,
 }
 
-/// The follower's log end offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FollowerEnd {
     Exact(Offset),
@@ -46,8 +45,8 @@ pub(crate) struct BytesToFetch {
 /// start at the same offset, that is the difference of their sizes. Otherwise it is estimated from the offsets.
 pub(crate) fn bytes_to_fetch(parts: &[FollowerPart], end: FollowerEnd, leader: LeaderOnDisk) -> BytesToFetch {
     let (FollowerEnd::Exact(own_end) | FollowerEnd::AtLeast(own_end)) = end;
-    let is_empty = matches!(end, FollowerEnd::AtLeast(_)) && parts.iter().all(|part| part.bytes == 0);
-    if leader.start >= leader.end || own_end >= leader.end && !is_empty {
+    let has_no_bytes = matches!(end, FollowerEnd::AtLeast(_)) && parts.iter().all(|part| part.bytes == 0);
+    if leader.start >= leader.end || own_end >= leader.end && !has_no_bytes {
         return BytesToFetch { bytes: 0, is_exact: true };
     }
     let shared = shared_bytes(parts, own_end, leader.start);
@@ -79,23 +78,24 @@ fn bytes_from_own_start(parts: &[FollowerPart], leader: LeaderOnDisk) -> u64 {
         return leader.bytes;
     }
     let closed_bytes = closed.iter().map(|part| part.bytes).sum();
-    let by_own_size = scaled(closed_bytes, count(first.start, leader.end), count(first.start, active.start));
+    let by_own_size =
+        estimated_bytes(closed_bytes, distance(first.start, leader.end), distance(first.start, active.start));
     leader.bytes_from(first.start).max(by_own_size).min(leader.bytes)
 }
 
 impl LeaderOnDisk {
     fn bytes_from(self, offset: Offset) -> u64 {
-        scaled(self.bytes, count(offset.max(self.start), self.end), count(self.start, self.end))
+        estimated_bytes(self.bytes, distance(offset.max(self.start), self.end), distance(self.start, self.end))
     }
 }
 
-fn count(from: Offset, to: Offset) -> u64 {
+fn distance(from: Offset, to: Offset) -> u64 {
     to.0.abs_diff(from.0)
 }
 
-/// Returns the size of `wanted` records, if `known` records have `bytes`.
-fn scaled(bytes: u64, wanted: u64, known: u64) -> u64 {
-    let exact = (u128::from(bytes) * u128::from(wanted)).checked_div(known.into());
+/// Returns the size of `records` records, if `sample_records` records have `sample_bytes`.
+fn estimated_bytes(sample_bytes: u64, records: u64, sample_records: u64) -> u64 {
+    let exact = (u128::from(sample_bytes) * u128::from(records)).checked_div(sample_records.into());
     u64::try_from(exact.unwrap_or(0)).unwrap_or(u64::MAX)
 }
 

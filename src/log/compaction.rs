@@ -42,17 +42,17 @@ const PENDING_KEYS: usize = 32;
 
 const WORD_BITS: u32 = u64::BITS;
 
-/// Calls `visit` with each record of `batch` and its uncompressed bytes. The first record has the number `first`.
+/// Calls `visit` with the number, the fields and the uncompressed bytes of each record of `batch`.
 #[inline]
 pub(crate) fn for_each_record(
     batch: &Batch<'_>,
-    first: u32,
+    first_number: u32,
     mut visit: impl FnMut(u32, &Record<'_>, &[u8]),
 ) -> Result<(), RecordError> {
     let plain = plain_records(batch.header(), batch.payload(), limits::WHOLE_BATCH.len())?;
     let mut records = Records::new(batch.header(), &plain);
     let mut start = 0;
-    let mut number = first;
+    let mut number = first_number;
     while let Some(record) = records.next() {
         let end = records.position();
         visit(number, &record?, plain.get(start..end).unwrap_or_default());
@@ -62,16 +62,16 @@ pub(crate) fn for_each_record(
     Ok(())
 }
 
-/// Returns `batch` without the records whose numbers are `removed`. At least one record must stay.
+/// Returns `batch` without the records whose numbers pass `is_removed`. At least one record must stay.
 pub(crate) fn without_records(
     batch: &Batch<'_>,
-    first: u32,
+    first_number: u32,
     is_removed: impl Fn(u32) -> bool,
 ) -> Result<Vec<u8>, RecordError> {
     let mut header = BatchHeader { records_count: 0, ..*batch.header() };
     let mut newest = Timestamp::NONE;
     let mut plain = Vec::new();
-    for_each_record(batch, first, |number, record, bytes| {
+    for_each_record(batch, first_number, |number, record, bytes| {
         if !is_removed(number) {
             plain.extend_from_slice(bytes);
             header.records_count += 1;
@@ -92,6 +92,8 @@ pub(crate) fn without_records(
 /// Returns the empty batch that replaces the one with this header, in the log in `dir`.
 pub(crate) fn without_all_records(header: &BatchHeader, dir: &Path) -> Vec<u8> {
     let attributes = header.attributes.with_compression(Compression::None).without_delete_horizon();
+    // The path shows the topic. A transaction log gets a harmless tombstone, as Kafka 3.9.1 hangs on an empty batch
+    // there.
     encode_placeholder(&BatchHeader { attributes, ..*header }, dir)
 }
 
@@ -103,13 +105,12 @@ pub(crate) struct ProducerHistory {
     /// The aborted transactions of each producer, oldest first.
     aborted: HashMap<ProducerId, Vec<Range<Offset>>, FastState>,
     /// The base offsets of each producer's last batches, newest last.
-    recent: HashMap<ProducerId, [Offset; RETRIED_BATCHES], FastState>,
+    last_batches: HashMap<ProducerId, [Offset; RETRIED_BATCHES], FastState>,
     /// The base offsets of the batches that must stay, in ascending order once the history is finished.
-    kept: Vec<Offset>,
+    kept_batches: Vec<Offset>,
 }
 
 impl ProducerHistory {
-    /// Adds the next batch of the log.
     #[inline]
     pub(crate) fn add(&mut self, batch: &Batch<'_>) -> Result<(), ControlError> {
         let header = batch.header();
@@ -130,26 +131,26 @@ impl ProducerHistory {
         if header.attributes.is_transactional() && header.records_count > 0 {
             self.open.entry(producer).or_insert(header.base_offset);
         }
-        if self.recent.len() == MAX_PRODUCERS {
+        if self.last_batches.len() == MAX_PRODUCERS {
             self.finish();
         }
-        let recent = self.recent.entry(producer).or_insert([header.base_offset; RETRIED_BATCHES]);
-        recent.rotate_left(1);
-        let [.., newest] = recent;
+        let last_batches = self.last_batches.entry(producer).or_insert([header.base_offset; RETRIED_BATCHES]);
+        last_batches.rotate_left(1);
+        let [.., newest] = last_batches;
         *newest = header.base_offset;
         Ok(())
     }
 
     /// Lets the batch at `base_offset` stay, whoever wrote it.
     pub(crate) fn keep_batch(&mut self, base_offset: Offset) {
-        self.kept.push(base_offset);
+        self.kept_batches.push(base_offset);
     }
 
     /// Adds the last batches of each producer to those that must stay. Call it before `keeps_batch_in`.
     pub(crate) fn finish(&mut self) {
-        self.kept.extend(self.recent.drain().flat_map(|(_, offsets)| offsets));
-        self.kept.sort();
-        self.kept.dedup();
+        self.kept_batches.extend(self.last_batches.drain().flat_map(|(_, offsets)| offsets));
+        self.kept_batches.sort();
+        self.kept_batches.dedup();
     }
 
     #[inline]
@@ -174,8 +175,8 @@ impl ProducerHistory {
     /// Checks whether a batch that begins among `offsets` must stay, even without its records.
     #[inline]
     pub(crate) fn keeps_batch_in(&self, offsets: Range<Offset>) -> bool {
-        let at = self.kept.partition_point(|kept| *kept < offsets.start);
-        self.kept.get(at).is_some_and(|kept| offsets.contains(kept))
+        let at = self.kept_batches.partition_point(|kept| *kept < offsets.start);
+        self.kept_batches.get(at).is_some_and(|kept| offsets.contains(kept))
     }
 }
 
@@ -186,7 +187,7 @@ type KeySlot = [u32; 5];
 pub(crate) struct NewestKeys {
     hasher: SipHasher13,
     slots: Vec<KeySlot>,
-    keys: usize,
+    key_count: usize,
     /// The keys that `slots` can take, and the keys that the largest table can take.
     capacity: usize,
     max_keys: usize,
@@ -208,7 +209,7 @@ impl NewestKeys {
         Self {
             hasher: SipHasher13::new_with_keys(random.hash_one(0), random.hash_one(1)),
             slots: empty_slots(capacity),
-            keys: 0,
+            key_count: 0,
             capacity,
             max_keys,
             pending: Vec::with_capacity(PENDING_KEYS),
@@ -232,10 +233,10 @@ impl NewestKeys {
     /// Inserts the pending keys. It first touches all their slots, so that the cache misses overlap.
     pub(crate) fn flush(&mut self, overwritten: &mut RecordSet) {
         let mut pending = std::mem::take(&mut self.pending);
-        let first_words = pending.iter().filter_map(|entry| self.slots.get(self.home(entry))?.first());
+        let first_words = pending.iter().filter_map(|entry| self.slots.get(self.first_probe(entry))?.first());
         std::hint::black_box(first_words.fold(0, |sum, word| sum ^ word));
         for entry in pending.drain(..) {
-            self.put(entry, overwritten);
+            self.insert_entry(entry, overwritten);
         }
         self.pending = pending;
     }
@@ -245,34 +246,34 @@ impl NewestKeys {
         self.flush(overwritten);
         let first = self.first_skipped.take()?;
         self.slots.fill([0; 5]);
-        self.keys = 0;
+        self.key_count = 0;
         Some(first)
     }
 
     #[inline]
-    fn put(&mut self, entry: KeySlot, overwritten: &mut RecordSet) {
-        if self.keys == self.capacity && self.capacity < self.max_keys {
+    fn insert_entry(&mut self, entry: KeySlot, overwritten: &mut RecordSet) {
+        if self.key_count == self.capacity && self.capacity < self.max_keys {
             self.grow();
         }
-        let is_full = self.keys == self.capacity;
+        let is_full = self.key_count == self.capacity;
         let Some(slot) = self.slot_of(&entry) else {
             return;
         };
-        if let Some(older) = number_in(slot) {
+        if let Some(older) = record_number(slot) {
             *slot = entry;
             overwritten.insert(older);
         } else if is_full {
-            self.first_skipped = self.first_skipped.or(number_in(&entry));
+            self.first_skipped = self.first_skipped.or(record_number(&entry));
         } else {
             *slot = entry;
-            self.keys += 1;
+            self.key_count += 1;
         }
     }
 
     fn grow(&mut self) {
         self.capacity = (self.capacity * TABLE_GROWTH).min(self.max_keys);
         let old = std::mem::replace(&mut self.slots, empty_slots(self.capacity));
-        for entry in old.into_iter().filter(|entry| number_in(entry).is_some()) {
+        for entry in old.into_iter().filter(|entry| record_number(entry).is_some()) {
             if let Some(slot) = self.slot_of(&entry) {
                 *slot = entry;
             }
@@ -282,10 +283,10 @@ impl NewestKeys {
     /// Returns the slot that has the key of `entry`, or else the empty one that would take it.
     #[inline]
     fn slot_of(&mut self, entry: &KeySlot) -> Option<&mut KeySlot> {
-        let mut at = self.home(entry);
+        let mut at = self.first_probe(entry);
         loop {
             let slot = self.slots.get(at)?;
-            if number_in(slot).is_none() || slot.first_chunk::<4>() == entry.first_chunk::<4>() {
+            if record_number(slot).is_none() || slot.first_chunk::<4>() == entry.first_chunk::<4>() {
                 return self.slots.get_mut(at);
             }
             at = if at + 1 == self.slots.len() { 0 } else { at + 1 };
@@ -293,7 +294,7 @@ impl NewestKeys {
     }
 
     #[inline]
-    fn home(&self, [first_word, ..]: &KeySlot) -> usize {
+    fn first_probe(&self, [first_word, ..]: &KeySlot) -> usize {
         ((u64::from(*first_word) * self.slots.len() as u64) >> 32) as usize
     }
 }
@@ -304,7 +305,7 @@ fn empty_slots(keys: usize) -> Vec<KeySlot> {
 }
 
 #[inline]
-fn number_in([.., number]: &KeySlot) -> Option<u32> {
+fn record_number([.., number]: &KeySlot) -> Option<u32> {
     number.checked_sub(1)
 }
 
@@ -322,7 +323,7 @@ impl RecordSet {
 
     #[inline]
     pub(crate) fn contains(&self, number: u32) -> bool {
-        self.word(number) & bit(number) != 0
+        self.word(number) & bit_mask(number) != 0
     }
 
     #[inline]
@@ -332,20 +333,19 @@ impl RecordSet {
             self.words.resize(at + 1, 0);
         }
         if let Some(word) = self.words.get_mut(at) {
-            self.len += u32::from(*word & bit(number) == 0);
-            *word |= bit(number);
+            self.len += u32::from(*word & bit_mask(number) == 0);
+            *word |= bit_mask(number);
         }
     }
 
     pub(crate) fn remove(&mut self, number: u32) {
         if let Some(word) = self.words.get_mut((number / WORD_BITS) as usize) {
-            self.len -= u32::from(*word & bit(number) != 0);
-            *word &= !bit(number);
+            self.len -= u32::from(*word & bit_mask(number) != 0);
+            *word &= !bit_mask(number);
         }
     }
 
-    /// Counts the members among `numbers`.
-    pub(crate) fn count(&self, numbers: Range<u32>) -> u32 {
+    pub(crate) fn count_in(&self, numbers: Range<u32>) -> u32 {
         let mut count = 0;
         let mut next = numbers.start;
         while next < numbers.end {
@@ -364,7 +364,7 @@ impl RecordSet {
 }
 
 #[inline]
-fn bit(number: u32) -> u64 {
+fn bit_mask(number: u32) -> u64 {
     1 << (number % WORD_BITS)
 }
 
@@ -406,7 +406,7 @@ mod tests {
         for start in 0..200 {
             for end in start..260 {
                 let expected = members.iter().filter(|number| (start..end).contains(*number)).count();
-                assert_eq!(set.count(start..end) as usize, expected, "{start}..{end}");
+                assert_eq!(set.count_in(start..end) as usize, expected, "{start}..{end}");
             }
         }
     }

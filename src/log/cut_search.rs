@@ -1,4 +1,5 @@
 //! Finds the position at which a segment is truncated (`LogSegment.truncateTo`).
+//! A *cut* is that truncation. A *walk* reads only the batch headers, and verifies no checksum.
 
 use super::header_walk::{HeaderWalk, WalkCursor, WalkHalt, last_offset};
 use super::offset_search::OffsetSearch;
@@ -26,7 +27,6 @@ pub struct CutFound {
     pub fatal: Option<String>,
 }
 
-/// The relevant header fields of a visited batch.
 #[derive(Debug, Clone, Copy)]
 struct VisitedBatch {
     position: u64,
@@ -40,12 +40,12 @@ struct VisitedBatch {
 #[derive(Debug)]
 pub struct CutSearch {
     cursor: WalkCursor,
-    from: u64,
+    search_from: u64,
     timestamps_from: u64,
     target: Offset,
     search: OffsetSearch,
     /// The previous batch. Whether it remains depends on the next one.
-    pending: Option<VisitedBatch>,
+    undecided: Option<VisitedBatch>,
     found: CutFound,
 }
 
@@ -55,48 +55,49 @@ impl CutSearch {
     pub fn new(len: u64, target: Offset, (from, timestamps_from): (Position, Position), search: OffsetSearch) -> Self {
         Self {
             cursor: WalkCursor::new(0, len),
-            from: from.0,
+            search_from: from.0,
             timestamps_from: timestamps_from.0,
             target,
             search,
-            pending: None,
+            undecided: None,
             found: CutFound::default(),
         }
     }
 
     /// Returns the result. Call this once `feed` has returned `Feed::Done`.
     pub fn finish(mut self) -> CutFound {
-        if let Some(last) = self.pending.take() {
+        if let Some(last) = self.undecided.take() {
             // The last batch has no successor, so its last offset decides. But 4.1 and later would read the next batch
             // first, so if that read fails, only a base offset at or after the target is a match.
-            let is_last = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
-            let reaches_target = last.base_offset >= self.target || is_last && last.last_offset >= self.target;
-            self.settle(&last, last.position >= self.from && reaches_target);
+            let trusts_last_offset = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
+            let reaches_target =
+                last.base_offset >= self.target || trusts_last_offset && last.last_offset >= self.target;
+            self.keep_or_delete(&last, last.position >= self.search_from && reaches_target);
         }
+        // Kafka stops at the target, so it never meets an error after it.
         if self.found.position.is_some() {
             self.found.fatal = None;
         }
         self.found
     }
 
-    /// Decides whether the previous batch holds the target. From Kafka 4.1 on, that depends on the base offset of
-    /// `batch`.
-    fn pass(&mut self, batch: VisitedBatch) {
-        if let Some(before) = self.pending.replace(batch) {
-            let holds = before.position >= self.from
+    /// Decides whether the batch before `batch` holds the target. Since Kafka 4.1, that depends on both of them.
+    fn judge_previous(&mut self, batch: VisitedBatch) {
+        if let Some(previous) = self.undecided.replace(batch) {
+            let holds_target = previous.position >= self.search_from
                 && match self.search {
-                    OffsetSearch::LastOffset | OffsetSearch::LastOffsetThenBase => before.last_offset >= self.target,
+                    OffsetSearch::LastOffset | OffsetSearch::LastOffsetThenBase => previous.last_offset >= self.target,
                     OffsetSearch::BaseOffset => {
-                        before.base_offset >= self.target
-                            || (batch.base_offset > self.target && before.last_offset >= self.target)
+                        previous.base_offset >= self.target
+                            || (batch.base_offset > self.target && previous.last_offset >= self.target)
                     }
                 };
-            self.settle(&before, holds);
+            self.keep_or_delete(&previous, holds_target);
         }
     }
 
     /// Counts `batch` as remaining or as deleted. The first batch that `holds_target` and all later ones are deleted.
-    fn settle(&mut self, batch: &VisitedBatch, holds_target: bool) {
+    fn keep_or_delete(&mut self, batch: &VisitedBatch, holds_target: bool) {
         if self.found.position.is_none() && holds_target {
             self.found.position = Some(Position(batch.position));
             self.found.first_cut = Some(batch.base_offset);
@@ -128,11 +129,11 @@ impl HeaderWalk for CutSearch {
         let (base_offset, records, timestamp) = if let Some(header) = header {
             (header.base_offset, u64::try_from(header.records_count).unwrap_or(0), header.max_timestamp)
         } else {
-            let legacy = LegacyHeader::decode(rest).ok_or(WalkHalt::Want(MIN_LEN as u64))?;
+            let legacy = LegacyHeader::decode(rest).ok_or(WalkHalt::NeedsBytes(MIN_LEN as u64))?;
             // A compressed message hides its base offset. If offsets ascend, its last offset gives the same result.
             (last_offset, 1, legacy.timestamp)
         };
-        self.pass(VisitedBatch { position, base_offset, last_offset, records, timestamp });
+        self.judge_previous(VisitedBatch { position, base_offset, last_offset, records, timestamp });
         self.found.end = Position(position + frame.size);
         Ok(())
     }

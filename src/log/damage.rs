@@ -54,7 +54,7 @@ pub struct DamageSigns {
     pub(crate) before_epochs: Vec<Offset>,
     /// Every ABORT marker; `None` if they are unknown.
     pub(crate) aborts: Option<Vec<ScannedAbort>>,
-    /// Whether [`SegmentScan::producers`] may lack the events of finished transactions.
+    /// Whether [`SegmentScan::producers`] is only a *summary*, which may lack the events of finished transactions.
     pub(super) has_summary: bool,
 }
 
@@ -64,9 +64,9 @@ pub(super) struct BadRange {
     pub(super) position: u64,
     pub(super) len: u64,
     /// The offset after the valid batch before it; `None` for the first range, where the scan knows it.
-    pub(super) after: Option<Offset>,
+    pub(super) first_offset: Option<Offset>,
     /// The base offset of the valid batch after it.
-    pub(super) before: Option<Offset>,
+    pub(super) resume_offset: Option<Offset>,
 }
 
 /// What is wrong at a damaged place.
@@ -117,18 +117,18 @@ pub(crate) struct Surroundings {
 }
 
 impl SegmentScan {
-    /// Returns the damaged places. A torn or zeroed tail of the active segment is not damage: every crash can leave one.
-    pub(crate) fn damaged_places(&self, around: Surroundings) -> Vec<DamagedPlace> {
+    /// Returns the damaged places. A torn or zeroed tail of the active segment is not damage: any crash can leave one.
+    pub(crate) fn damaged_places(&self, surroundings: Surroundings) -> Vec<DamagedPlace> {
         let misplaced = self.signs.order.misplaced.iter().map(|batch| {
-            let ends_log = batch.next.is_none() && around.next_base.is_none();
+            let ends_log = batch.next.is_none() && surroundings.next_base.is_none();
             let is_last = batch.jump.position + batch.jump.size == self.file_len;
-            let next = if is_last { batch.next.or(around.next_base) } else { batch.next };
+            let next = if is_last { batch.next.or(surroundings.next_base) } else { batch.next };
             misplaced_place(batch.jump, next, ends_log)
         });
         let ranges = self.signs.ranges.iter();
         misplaced
-            .chain(self.raised_last_batch(around))
-            .chain(ranges.filter_map(|range| self.corrupt_place(range, around)))
+            .chain(self.raised_last_batch(surroundings))
+            .chain(ranges.filter_map(|range| self.corrupt_place(range, surroundings)))
             .collect()
     }
 
@@ -160,61 +160,52 @@ impl SegmentScan {
         self.signs.order.gaps
     }
 
-    /// Returns the last batch that was read if the gap before it comes from a raised base offset. No later batch of the
-    /// segment can show that, so the evidence is an overlap with the next segment, or in the active segment one flipped
-    /// bit.
-    fn raised_last_batch(&self, around: Surroundings) -> Option<DamagedPlace> {
+    /// Returns the last batch that was read, if the gap before it comes from a base offset that damage has raised. No
+    /// later batch of the segment can show that. In a closed segment, the evidence is an overlap with the next one. In
+    /// the active segment, the stored base offset must differ from the expected one in exactly one bit.
+    fn raised_last_batch(&self, surroundings: Surroundings) -> Option<DamagedPlace> {
         let jump = self.signs.order.last_jump.filter(|jump| jump.is_gap())?;
         let end = jump.position + jump.size;
         if end < self.valid_up_to.0 {
             return None;
         }
-        if let Some(next_base) = around.next_base {
+        if let Some(next_base) = surroundings.next_base {
             let overlaps = jump.stored_end() > next_base && jump.expected_end() <= next_base;
             let next = (end == self.file_len).then_some(next_base);
             return overlaps.then(|| misplaced_place(jump, next, false));
         }
-        let checkpoints = || around.checkpoints.into_iter().flatten();
+        let checkpoints = || surroundings.checkpoints.into_iter().flatten();
         // A checkpoint at the end that the batch would have without the gap confirms damage. One within its stored
         // offsets shows a real gap. Without either, one flipped bit counts only in a log that was never compacted.
         let is_confirmed = checkpoints().any(|offset| offset == jump.expected_end());
         let is_real_gap = checkpoints().any(|offset| jump.stored < offset && offset <= jump.stored_end());
-        if !jump.is_one_bit() || !is_confirmed && (is_real_gap || !around.is_gapless) {
+        let may_be_real_gap = is_real_gap || !surroundings.is_gapless;
+        if !jump.is_one_bit() || may_be_real_gap && !is_confirmed {
             return None;
         }
         Some(DamagedPlace { assumes_no_gaps: !is_confirmed, ..misplaced_place(jump, None, true) })
     }
 
-    /// Returns the offsets that a range without valid batches has cost. Returns `None` if it covers no offset, is the
-    /// ordinary tail of a crash, or starts where the scan stopped at a bad control record or at falling offsets.
-    fn corrupt_place(&self, range: &BadRange, around: Surroundings) -> Option<DamagedPlace> {
-        let cause = match (&self.stop, range.after) {
+    /// Returns the offsets that a range without valid batches has cost, or `None` if it covers none or is the ordinary
+    /// tail of a crash. A scan that stopped at a bad control record or at falling offsets has its own finding instead.
+    fn corrupt_place(&self, range: &BadRange, surroundings: Surroundings) -> Option<DamagedPlace> {
+        let cause = match (&self.stop, range.first_offset) {
             (ScanStop::ControlInvalid { .. } | ScanStop::OffsetsGoBack { .. }, None) => return None,
             (_, Some(_)) => DamageCause::Invalid,
             (ScanStop::CrcMismatch { .. }, None) => DamageCause::Checksum,
-            (ScanStop::Torn, None) if range.before.is_none() => DamageCause::Incomplete,
+            (ScanStop::Torn, None) if range.resume_offset.is_none() => DamageCause::Incomplete,
             (_, None) => DamageCause::Length,
         };
-        let first = range.after.unwrap_or(self.next_offset);
-        let resume = range.before.or(around.next_base);
+        let first_offset = range.first_offset.unwrap_or(self.next_offset);
+        let resume_offset = range.resume_offset.or(surroundings.next_base);
         let is_crash_tail = matches!(cause, DamageCause::Incomplete | DamageCause::Invalid)
             || self.tail.as_ref().is_some_and(|tail| tail.all_zero);
-        if resume.map_or(is_crash_tail, |resume| resume <= first) {
+        if resume_offset.map_or(is_crash_tail, |resume| resume <= first_offset) {
             return None;
         }
-        let last = resume.map(|resume| resume.plus(-1));
-        Some(DamagedPlace {
-            cause,
-            position: Position(range.position),
-            len: range.len,
-            damage: Damage {
-                first_offset: first,
-                last_offset: last.or_else(|| self.claimed_last_offset(range)),
-                resume_offset: resume,
-                survives_startup: true,
-            },
-            assumes_no_gaps: false,
-        })
+        let last_offset = resume_offset.map(|resume| resume.plus(-1)).or_else(|| self.claimed_last_offset(range));
+        let damage = Damage { first_offset, last_offset, resume_offset, survives_startup: true };
+        Some(DamagedPlace { cause, position: Position(range.position), len: range.len, damage, assumes_no_gaps: false })
     }
 
     /// Returns the last offset in the header of a corrupt last batch, if the header's other fields agree with it.
@@ -228,7 +219,8 @@ impl SegmentScan {
     }
 }
 
-/// Describes a batch with a wrong base offset. `ends_log` is set if Kafka may take its log end offset from that batch.
+/// Describes a batch with a wrong base offset. The damaged bytes are its header, and the damaged offsets reach to
+/// `next`, the next batch's base offset. `ends_log` is set if Kafka may take its log end offset from this batch.
 fn misplaced_place(jump: OffsetJump, next: Option<Offset>, ends_log: bool) -> DamagedPlace {
     let end = next.unwrap_or(jump.expected_end()).max(jump.expected_end());
     DamagedPlace {
@@ -273,19 +265,18 @@ impl OffsetJump {
         Offset(self.stored.0.saturating_add(self.span))
     }
 
-    /// Checks whether the stored and the expected offset differ in exactly one bit.
     fn is_one_bit(self) -> bool {
         (self.stored.0 ^ self.expected.0).count_ones() == 1
     }
 
-    /// Checks whether a raised base offset explains why this batch overlaps one that begins at `next`.
+    /// Checks whether a raised base offset explains why this batch overlaps one that begins at `next`. It does if the
+    /// batch exactly fills the offsets from `expected` to `next`, or fits there once one flipped bit is cleared.
     fn fits_before(self, next: Offset) -> bool {
         let valid_range = self.expected.0..=next.0.saturating_sub(self.span);
         self.expected_end() == next || (0..63).any(|bit| valid_range.contains(&(self.stored.0 & !(1 << bit))))
     }
 }
 
-/// A batch with a wrong base offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Misplaced {
     pub(super) jump: OffsetJump,
@@ -313,9 +304,10 @@ impl OffsetOrder {
             Some(raised) if raised.is_gap() => {
                 if !jump.is_gap() && raised.fits_before(jump.stored) {
                     self.gaps = self.gaps.saturating_sub(1);
-                    return self.add(raised, Some(jump.stored));
+                    return self.add_misplaced(raised, Some(jump.stored));
                 }
             }
+            // The previous batch was lowered, so this one is compared with where that batch should have ended.
             Some(lowered) if jump.stored >= lowered.expected_end() => {
                 if let Some(last) = self.misplaced.last_mut().filter(|batch| batch.jump == lowered) {
                     last.next = Some(jump.stored);
@@ -330,12 +322,12 @@ impl OffsetOrder {
         if jump.is_gap() {
             self.gaps += 1;
         } else {
-            self.add(jump, None);
+            self.add_misplaced(jump, None);
         }
         self.last_jump = Some(jump);
     }
 
-    fn add(&mut self, jump: OffsetJump, next: Option<Offset>) {
+    fn add_misplaced(&mut self, jump: OffsetJump, next: Option<Offset>) {
         if self.misplaced.len() < MAX_MISPLACED {
             self.misplaced.push(Misplaced { jump, next });
         }

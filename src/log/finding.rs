@@ -255,7 +255,7 @@ pub(crate) enum FindingCause {
     SalvageRefused(String),
 }
 
-/// A finding in a plan, a job or a recording, which has its cause only in its text.
+/// The stored form of a [`Finding`] in a plan, a job or a recording. The cause is parsed from the text afterward.
 #[derive(Deserialize)]
 #[serde(remote = "Finding")]
 struct StoredFinding {
@@ -306,12 +306,12 @@ impl Finding {
     }
 
     /// Returns the file operation that has failed, if the finding reports one.
-    pub(crate) fn error(&self) -> Option<&FileError> {
+    pub(crate) fn file_error(&self) -> Option<&FileError> {
         if let FindingCause::File(error) = self.cause.as_deref()? { Some(error) } else { None }
     }
 
-    pub(crate) fn failure(&self) -> Option<IoFailure> {
-        self.error()?.failure
+    pub(crate) fn io_failure(&self) -> Option<IoFailure> {
+        self.file_error()?.failure
     }
 
     pub(crate) fn of_salvage_refusal(cause: &str) -> Self {
@@ -329,8 +329,8 @@ impl Finding {
         self.salvage_refusal().is_some()
     }
 
-    /// Returns what is wrong, without its consequences. A finding is stored with one text, which begins with that.
-    pub(crate) fn statement(&self) -> &str {
+    /// Returns the first sentence of the text, which says what is wrong without the consequences.
+    pub(crate) fn first_sentence(&self) -> &str {
         self.text.find(". ").and_then(|period| self.text.get(..=period)).unwrap_or(&self.text)
     }
 
@@ -392,15 +392,15 @@ impl Finding {
         self
     }
 
-    /// Checks whether this finding cannot be about any record.
-    pub(crate) fn is_quiet(&self) -> bool {
+    /// Checks whether this is a routine note without an offset, which cannot be about any record.
+    pub(crate) fn is_routine_note(&self) -> bool {
         self.severity == Severity::Routine && self.offset.is_none()
     }
 
     /// Checks whether Kafka's recovery removes the bytes of this finding.
-    pub(crate) fn is_cut(&self) -> bool {
+    pub(crate) fn removes_bytes(&self) -> bool {
         use FindingCode as Code;
-        let removes = matches!(
+        let is_removed_by_startup = matches!(
             self.code,
             Code::TornTail
                 | Code::ZeroTail
@@ -414,11 +414,11 @@ impl Finding {
                 | Code::LogStartBeyondEnd
                 | Code::SwapIncomplete
         );
-        removes && self.lost_bytes > 0 && !self.survives_startup()
+        is_removed_by_startup && self.lost_bytes > 0 && !self.survives_startup()
     }
 
     /// Returns the finding of a loss that an operator has accepted: a note, which no longer forbids the start.
-    pub(crate) fn accepted(&self) -> Self {
+    pub(crate) fn with_loss_accepted(&self) -> Self {
         let text = format!("{} An operator has accepted this loss.", self.text);
         Self { severity: Severity::Routine, text, next: String::new(), ..self.clone() }
     }
@@ -460,7 +460,7 @@ mod tests {
             let finding = Finding::of_error(FindingCode::Unreadable, Severity::Warning, error);
             assert_eq!(stored(FindingCode::Unreadable, &error.message), finding);
         }
-        assert_eq!(stored(FindingCode::LogDir, &format!("{message}. Kafka will exit.")).error(), Some(&denied));
-        assert_eq!(stored(FindingCode::ForeignName, message).failure(), None);
+        assert_eq!(stored(FindingCode::LogDir, &format!("{message}. Kafka will exit.")).file_error(), Some(&denied));
+        assert_eq!(stored(FindingCode::ForeignName, message).io_failure(), None);
     }
 }

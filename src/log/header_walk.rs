@@ -26,7 +26,7 @@ pub struct WalkedEnd {
 /// The reason why a walk cannot go on in its window.
 pub(super) enum WalkHalt {
     /// It needs this many bytes from its position.
-    Want(u64),
+    NeedsBytes(u64),
     /// Kafka would fail with this error.
     Fatal(String),
 }
@@ -39,7 +39,7 @@ pub(super) fn parse_at(
 ) -> Result<Option<(Frame, Option<BatchHeader>)>, WalkHalt> {
     let remaining = len.saturating_sub(position);
     if remaining > HEADER_UP_TO_MAGIC as u64 && window.len() < HEADER_UP_TO_MAGIC {
-        return Err(WalkHalt::Want(remaining.min(HEADER_LEN as u64)));
+        return Err(WalkHalt::NeedsBytes(remaining.min(HEADER_LEN as u64)));
     }
     match frame(window, remaining) {
         Err(FrameEnd::EndOfLog) => Ok(None),
@@ -53,24 +53,23 @@ pub(super) fn parse_at(
             frame.size
         ))),
         Ok(frame) => match BatchHeader::decode(window) {
-            None => Err(WalkHalt::Want(HEADER_LEN as u64)),
+            None => Err(WalkHalt::NeedsBytes(HEADER_LEN as u64)),
             header => Ok(Some((frame, header))),
         },
     }
 }
 
-/// A walk's position in its file.
 #[derive(Debug)]
 pub(super) struct WalkCursor {
     pub(super) position: u64,
     pub(super) len: u64,
     /// The number of bytes last requested. A shorter window means that the file has shrunk.
-    wanted: usize,
+    requested_len: usize,
 }
 
 impl WalkCursor {
     pub(super) fn new(position: u64, len: u64) -> Self {
-        Self { position, len, wanted: 0 }
+        Self { position, len, requested_len: 0 }
     }
 }
 
@@ -84,12 +83,10 @@ pub(super) trait HeaderWalk {
     /// Visits the batch at the start of `rest`.
     fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt>;
 
-    /// Returns `true` to end the walk early.
     fn is_done(&self) -> bool {
         false
     }
 
-    /// Handles the end of the batches.
     fn at_end(&mut self) -> Result<(), WalkHalt> {
         Ok(())
     }
@@ -105,15 +102,15 @@ impl<W: HeaderWalk> SegmentParser for W {
     }
 
     fn feed(&mut self, window: &[u8]) -> Feed {
-        if window.len() < self.cursor().wanted {
+        if window.len() < self.cursor().requested_len {
             return Feed::Done;
         }
         match visit_headers(self, window) {
             Ok(()) => {}
             Err(WalkHalt::Fatal(cause)) => self.on_fatal(cause),
-            Err(WalkHalt::Want(needed)) => {
+            Err(WalkHalt::NeedsBytes(needed)) => {
                 let needed = usize::try_from(needed).unwrap_or(usize::MAX);
-                self.cursor_mut().wanted = needed;
+                self.cursor_mut().requested_len = needed;
                 return Feed::More { needed };
             }
         }
@@ -137,14 +134,18 @@ fn visit_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Result<(), WalkHa
     Ok(())
 }
 
-/// Returns a batch's last offset, whatever its magic.
 pub(super) fn last_offset(frame: &Frame, header: Option<&BatchHeader>) -> Offset {
     header.map_or(frame.offset, BatchHeader::last_offset)
 }
 
+/// Returns the largest timestamp of the batch at the start of `rest`; `None` if an old message's header is incomplete.
+pub(super) fn max_timestamp(header: Option<&BatchHeader>, rest: &[u8]) -> Option<Timestamp> {
+    header.map(|header| header.max_timestamp).or_else(|| Some(LegacyHeader::decode(rest)?.timestamp))
+}
+
 /// Returns the batch at the start of `rest`, or a request for its bytes.
 pub(super) fn whole_batch<'a>(frame: &Frame, rest: &'a [u8]) -> Result<&'a [u8], WalkHalt> {
-    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(WalkHalt::Want(frame.size))
+    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(WalkHalt::NeedsBytes(frame.size))
 }
 
 /// How far a [`NextOffsetWalk`] goes.
@@ -162,8 +163,8 @@ pub struct NextOffsetWalk {
     cursor: WalkCursor,
     finder: OffsetFinder,
     until: WalkUntil,
-    found: bool,
-    walked: WalkedEnd,
+    has_found_target: bool,
+    result: WalkedEnd,
 }
 
 impl NextOffsetWalk {
@@ -173,17 +174,18 @@ impl NextOffsetWalk {
             cursor: WalkCursor::new(lookup.position.0, len),
             finder: OffsetFinder::new(search, lookup.offset),
             until,
-            found: false,
-            walked: WalkedEnd { next_offset: None, end: lookup.position, fatal: None },
+            has_found_target: false,
+            result: WalkedEnd { next_offset: None, end: lookup.position, fatal: None },
         }
     }
 
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
     pub fn finish(mut self) -> WalkedEnd {
-        if !self.found && self.finder.at_end().is_none() {
-            self.walked.next_offset = None;
+        // Since Kafka 4.1, the search notices a target inside a batch only at the next batch, so check the last one.
+        if !self.has_found_target && self.finder.previous_with_target().is_none() {
+            self.result.next_offset = None;
         }
-        self.walked
+        self.result
     }
 }
 
@@ -199,24 +201,23 @@ impl HeaderWalk for NextOffsetWalk {
     fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let last = last_offset(frame, header);
         let position = self.cursor.position;
-        if !self.found {
-            self.found = self.finder.on_batch(position, frame, last, rest)?.is_some();
+        if !self.has_found_target {
+            self.has_found_target = self.finder.on_batch(position, frame, last, rest)?.is_some();
         }
-        self.walked.next_offset = Some(last.plus(1));
-        self.walked.end = Position(position + frame.size);
+        self.result.next_offset = Some(last.plus(1));
+        self.result.end = Position(position + frame.size);
         Ok(())
     }
 
     fn is_done(&self) -> bool {
-        self.found && self.until == WalkUntil::Found
+        self.has_found_target && self.until == WalkUntil::Found
     }
 
     fn on_fatal(&mut self, cause: String) {
-        self.walked.fatal = Some(cause);
+        self.result.fatal = Some(cause);
     }
 }
 
-/// The result of a [`TimeWalk`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HeaderTimes {
     /// The timestamp of the first batch; `None` if there is no batch.
@@ -253,7 +254,6 @@ impl TimeWalk {
         }
     }
 
-    /// Returns a walk that stops after the first batch.
     pub(crate) fn first_batch(len: u64) -> Self {
         Self { batches_left: 1, ..Self::new(Position(0), len) }
     }
@@ -274,10 +274,7 @@ impl HeaderWalk for TimeWalk {
     }
 
     fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
-        let timestamp = match header {
-            Some(header) => header.max_timestamp,
-            None => LegacyHeader::decode(rest).map_or(Timestamp::NONE, |header| header.timestamp),
-        };
+        let timestamp = max_timestamp(header, rest).unwrap_or(Timestamp::NONE);
         let times = &mut self.times;
         times.first_timestamp.get_or_insert(timestamp);
         times.largest_timestamp = times.largest_timestamp.max(timestamp);
@@ -305,7 +302,7 @@ pub(crate) struct OpenTransactions {
 
 impl OpenTransactions {
     /// Checks whether later batches cannot change the result.
-    pub(crate) fn is_settled(&self) -> bool {
+    pub(crate) fn is_final(&self) -> bool {
         !self.adds_new && self.by_producer.is_empty()
     }
 
@@ -342,14 +339,13 @@ impl HeaderWalk for TransactionWalk<'_> {
         } else if let Some((_, latest)) = open.by_producer.get_mut(&header.producer_id) {
             *latest = header.max_timestamp;
         } else if open.adds_new {
-            let started = (header.base_offset, header.max_timestamp);
-            open.by_producer.insert(header.producer_id, started);
+            open.by_producer.insert(header.producer_id, (header.base_offset, header.max_timestamp));
         }
         Ok(())
     }
 
     fn is_done(&self) -> bool {
-        self.open.is_settled()
+        self.open.is_final()
     }
 }
 

@@ -7,7 +7,6 @@ use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::time_index;
 use crate::terms::{Offset, Timestamp};
 
-/// Why an entry could not be appended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum IndexError {
     /// The offset does not increase: Kafka's `InvalidOffsetException`.
@@ -31,8 +30,7 @@ pub(crate) struct IndexBuilder {
     pub(super) largest_offset: Offset,
     pub(super) offset_entries: Vec<u8>,
     pub(super) time_entries: Vec<u8>,
-    /// An existing index to verify against the batches.
-    check: Option<IndexVerifier>,
+    verifier: Option<IndexVerifier>,
 }
 
 impl IndexBuilder {
@@ -50,7 +48,7 @@ impl IndexBuilder {
             largest_offset: base_offset,
             offset_entries: Vec::new(),
             time_entries: Vec::new(),
-            check: None,
+            verifier: None,
         }
     }
 
@@ -67,17 +65,17 @@ impl IndexBuilder {
     }
 
     /// Verifies these entries against the following batches.
-    pub(crate) fn check(&mut self, entries: Vec<OffsetEntry>) {
-        self.check = Some(IndexVerifier::new(self.base_offset, entries));
+    pub(crate) fn verify_entries(&mut self, entries: Vec<OffsetEntry>) {
+        self.verifier = Some(IndexVerifier::new(self.base_offset, entries));
     }
 
-    /// Returns the first invalid entry among those passed to [`Self::check`].
+    /// Returns the first invalid entry among those passed to `verify_entries`.
     pub(crate) fn take_fault(&mut self) -> Option<IndexFault> {
-        self.check.take()?.fault
+        self.verifier.take()?.fault
     }
 
     /// Returns the largest timestamp so far and the last offset of its batch.
-    pub(crate) fn largest(&self) -> Option<(Timestamp, Offset)> {
+    pub(crate) fn largest_time(&self) -> Option<(Timestamp, Offset)> {
         (self.largest_timestamp > Timestamp::NONE).then_some((self.largest_timestamp, self.largest_offset))
     }
 
@@ -90,8 +88,8 @@ impl IndexBuilder {
         last_offset: Offset,
         max_timestamp: Timestamp,
     ) -> Result<(), IndexError> {
-        if let Some(check) = &mut self.check {
-            check.on_batch(position, last_offset);
+        if let Some(verifier) = &mut self.verifier {
+            verifier.on_batch(position, last_offset);
         }
         self.on_timestamp(max_timestamp, last_offset);
         self.on_append(position, last_offset)
@@ -119,6 +117,7 @@ impl IndexBuilder {
     fn append_entries(&mut self, position: u64, last_offset: Offset) -> Result<(), IndexError> {
         self.append_offset(position, last_offset)?;
         let entries = self.time_entries.len() / time_index::ENTRY_LEN;
+        // Kafka reserves the last slot for the final entry.
         if entries + 1 >= self.max_time_entries {
             return Err(IndexError::Full(format!("the time index is full with {entries} entries")));
         }
@@ -154,7 +153,7 @@ impl IndexBuilder {
     }
 
     fn append_time(&mut self) -> Result<(), IndexError> {
-        let Some((timestamp, offset)) = self.largest() else {
+        let Some((timestamp, offset)) = self.largest_time() else {
             return Ok(());
         };
         if self.last_time.is_some_and(|(_, last)| offset < last) {
@@ -189,19 +188,19 @@ pub struct IndexFault {
 struct IndexVerifier {
     base_offset: Offset,
     entries: Vec<OffsetEntry>,
-    next: usize,
+    next_entry: usize,
     fault: Option<IndexFault>,
 }
 
 impl IndexVerifier {
     fn new(base_offset: Offset, entries: Vec<OffsetEntry>) -> Self {
-        Self { base_offset, entries, next: 0, fault: None }
+        Self { base_offset, entries, next_entry: 0, fault: None }
     }
 
     /// Checks the entries up to the batch that starts at `position` and ends at `last_offset`.
     #[inline]
     fn on_batch(&mut self, position: u64, last_offset: Offset) {
-        while let Some(entry) = self.entries.get(self.next) {
+        while let Some(entry) = self.entries.get(self.next_entry) {
             let at = u64::try_from(entry.position).unwrap_or(0);
             if at > position {
                 return;
@@ -215,12 +214,12 @@ impl IndexVerifier {
                      {last_offset}"
                 ));
             }
-            self.next += 1;
+            self.next_entry += 1;
         }
     }
 
     fn record_fault(&mut self, what: std::fmt::Arguments<'_>) {
-        let entry = self.next;
+        let entry = self.next_entry;
         self.fault
             .get_or_insert_with(|| IndexFault { entry, text: format!("entry {entry} of the offset index {what}") });
     }

@@ -35,13 +35,13 @@ struct Bin {
 impl Bin {
     fn treeify(&mut self) {
         if self.tree.is_none() {
-            self.tree = Some(JavaTree::of(&mut self.keys));
+            self.tree = Some(JavaTree::from_keys(&mut self.keys));
         }
     }
 
     /// Splits the bin by a bit of its keys' hashes, each part in its order.
     fn split(self, bit: u32) -> (Self, Self) {
-        let (high, low): (Vec<i64>, Vec<i64>) = self.keys.iter().partition(|key| spread(**key) & bit != 0);
+        let (high, low): (Vec<i64>, Vec<i64>) = self.keys.iter().partition(|key| java_hash(**key) & bit != 0);
         let Some(tree) = self.tree else {
             return (Self { keys: low, tree: None }, Self { keys: high, tree: None });
         };
@@ -67,7 +67,6 @@ pub(crate) struct JavaMap<V> {
 }
 
 impl<V> JavaMap<V> {
-    /// Returns an empty map that inserts keys as `insertion` does.
     pub(crate) fn new(insertion: Insertion) -> Self {
         Self { values: HashMap::new(), bins: Vec::new(), insertion }
     }
@@ -111,13 +110,13 @@ impl<V> JavaMap<V> {
         self.bins.iter().flat_map(|bin| &bin.keys).filter_map(|key| self.values.get(key).map(|value| (*key, value)))
     }
 
-    /// Adds a new key to its bin.
     fn link(&mut self, key: i64) {
         let index = self.bin_of(key);
         let Some(bin) = self.bins.get_mut(index) else { return };
         if let Some(tree) = &mut bin.tree {
             return tree.insert(key, &mut bin.keys);
         }
+        // Both methods have the threshold 8, but only `computeIfAbsent` counts the new key toward it.
         let (place, longest_chain) = match self.insertion {
             Insertion::Put => (bin.keys.len(), 8),
             Insertion::ComputeIfAbsent => (0, 7),
@@ -153,16 +152,28 @@ impl<V> JavaMap<V> {
     }
 
     fn bin_of(&self, key: i64) -> usize {
-        spread(key) as usize & (self.bins.len() - 1)
+        java_hash(key) as usize & (self.bins.len() - 1)
     }
 }
 
 /// Returns `HashMap.hash` of a `Long`.
-fn spread(key: i64) -> u32 {
+fn java_hash(key: i64) -> u32 {
     let key = key.cast_unsigned();
     #[expect(clippy::cast_possible_truncation, reason = "Long.hashCode keeps the low 32 bits")]
     let hash = (key ^ (key >> 32)) as u32;
     hash ^ (hash >> 16)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ChildSide {
+    Left,
+    Right,
+}
+
+impl ChildSide {
+    fn opposite(self) -> Self {
+        if self == Self::Left { Self::Right } else { Self::Left }
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -174,7 +185,6 @@ struct JavaTreeNode {
     red: bool,
 }
 
-/// The tree of one bin.
 #[derive(Debug, Clone)]
 struct JavaTree {
     nodes: Vec<JavaTreeNode>,
@@ -183,7 +193,7 @@ struct JavaTree {
 
 impl JavaTree {
     /// Makes a tree of a bin's keys in their order, and moves its root to the front of the keys.
-    fn of(keys: &mut Vec<i64>) -> Self {
+    fn from_keys(keys: &mut Vec<i64>) -> Self {
         let mut tree = Self { nodes: Vec::with_capacity(keys.len()), root: NIL };
         for key in keys.iter() {
             tree.link(*key);
@@ -195,7 +205,7 @@ impl JavaTree {
     /// Inserts a key that is not in the bin yet.
     fn insert(&mut self, key: i64, keys: &mut Vec<i64>) {
         let parent = self.link(key);
-        let place = parent.and_then(|parent| keys.iter().position(|known| *known == parent));
+        let place = parent.and_then(|parent| keys.iter().position(|other| *other == parent));
         keys.insert(place.map_or(0, |place| place + 1), key);
         self.move_root_to_front(keys);
     }
@@ -211,13 +221,13 @@ impl JavaTree {
 
     /// Links a key into the tree; returns its parent's key at that moment, before the tree is balanced.
     fn link(&mut self, key: i64) -> Option<i64> {
-        let order = (spread(key).cast_signed(), key);
+        let order = (java_hash(key).cast_signed(), key);
         let mut parent = NIL;
         let mut at = self.root;
         let mut goes_left = false;
         while let Some(node) = self.nodes.get(at) {
             parent = at;
-            goes_left = order < (spread(node.key).cast_signed(), node.key);
+            goes_left = order < (java_hash(node.key).cast_signed(), node.key);
             at = if goes_left { node.left } else { node.right };
         }
         let new = self.nodes.len();
@@ -237,55 +247,48 @@ impl JavaTree {
         while self.is_red(self.parent(at)) {
             let parent = self.parent(at);
             let grandparent = self.parent(parent);
-            let parent_is_left = self.left(grandparent) == parent;
-            let uncle = if parent_is_left { self.right(grandparent) } else { self.left(grandparent) };
+            let parent_side = self.side_of(parent);
+            let uncle = self.child(grandparent, parent_side.opposite());
             if self.is_red(uncle) {
-                self.paint(parent, false);
-                self.paint(uncle, false);
-                self.paint(grandparent, true);
+                self.set_red(parent, false);
+                self.set_red(uncle, false);
+                self.set_red(grandparent, true);
                 at = grandparent;
                 continue;
             }
-            let is_inner = if parent_is_left { self.right(parent) == at } else { self.left(parent) == at };
-            if is_inner {
+            if self.side_of(at) != parent_side {
                 at = parent;
-                self.rotate(at, parent_is_left);
+                self.rotate(at, parent_side);
             }
-            let parent = self.parent(at);
-            let grandparent = self.parent(parent);
-            self.paint(parent, false);
-            self.paint(grandparent, true);
-            self.rotate(grandparent, !parent_is_left);
+            self.set_red(self.parent(at), false);
+            self.set_red(grandparent, true);
+            self.rotate(grandparent, parent_side.opposite());
         }
-        self.paint(self.root, false);
+        self.set_red(self.root, false);
     }
 
-    /// Rotates around `at`, to the left or to the right.
-    fn rotate(&mut self, at: usize, to_left: bool) {
-        let child = if to_left { self.right(at) } else { self.left(at) };
-        let inner = if to_left { self.left(child) } else { self.right(child) };
+    /// Moves `at` down to `side`. Its child on the other side takes its place.
+    fn rotate(&mut self, at: usize, side: ChildSide) {
+        let child = self.child(at, side.opposite());
+        let inner = self.child(child, side);
         let parent = self.parent(at);
-        self.set_child(at, to_left, inner);
+        self.set_child(at, side.opposite(), inner);
         self.set_parent(inner, at);
-        self.set_child(child, !to_left, at);
+        self.set_child(child, side, at);
         self.set_parent(child, parent);
         if parent == NIL {
             self.root = child;
         } else {
-            let was_left = self.left(parent) == at;
-            self.set_child(parent, !was_left, child);
+            self.set_child(parent, self.side_of(at), child);
         }
         self.set_parent(at, child);
     }
 
-    /// Sets the right child, or the left one.
-    fn set_child(&mut self, at: usize, right: bool, child: usize) {
-        if let Some(node) = self.nodes.get_mut(at) {
-            if right {
-                node.right = child;
-            } else {
-                node.left = child;
-            }
+    fn set_child(&mut self, at: usize, side: ChildSide, child: usize) {
+        match (self.nodes.get_mut(at), side) {
+            (Some(node), ChildSide::Left) => node.left = child,
+            (Some(node), ChildSide::Right) => node.right = child,
+            (None, _) => {}
         }
     }
 
@@ -295,7 +298,7 @@ impl JavaTree {
         }
     }
 
-    fn paint(&mut self, at: usize, red: bool) {
+    fn set_red(&mut self, at: usize, red: bool) {
         if let Some(node) = self.nodes.get_mut(at) {
             node.red = red;
         }
@@ -309,12 +312,12 @@ impl JavaTree {
         self.nodes.get(at).map_or(NIL, |node| node.parent)
     }
 
-    fn left(&self, at: usize) -> usize {
-        self.nodes.get(at).map_or(NIL, |node| node.left)
+    fn child(&self, at: usize, side: ChildSide) -> usize {
+        self.nodes.get(at).map_or(NIL, |node| if side == ChildSide::Left { node.left } else { node.right })
     }
 
-    fn right(&self, at: usize) -> usize {
-        self.nodes.get(at).map_or(NIL, |node| node.right)
+    fn side_of(&self, at: usize) -> ChildSide {
+        if self.child(self.parent(at), ChildSide::Left) == at { ChildSide::Left } else { ChildSide::Right }
     }
 }
 

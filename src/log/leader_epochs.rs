@@ -8,7 +8,7 @@ use crate::terms::{LeaderEpoch, Offset};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct LeaderEpochs {
     entries: Vec<EpochEntry>,
-    written: bool,
+    is_rewritten: bool,
 }
 
 impl LeaderEpochs {
@@ -19,11 +19,10 @@ impl LeaderEpochs {
         for entry in entries {
             cache.assign(entry);
         }
-        cache.written = false;
+        cache.is_rewritten = false;
         cache
     }
 
-    /// Encodes the entries as a `leader-epoch-checkpoint` file.
     pub(crate) fn to_checkpoint(&self) -> Vec<u8> {
         leader_epoch_checkpoint::encode(&self.entries)
     }
@@ -34,11 +33,10 @@ impl LeaderEpochs {
     }
 
     /// Checks whether Kafka would have rewritten the file since loading it, even with identical entries.
-    pub(crate) fn is_written(&self) -> bool {
-        self.written
+    pub(crate) fn is_rewritten(&self) -> bool {
+        self.is_rewritten
     }
 
-    /// Returns the highest epoch.
     pub(crate) fn latest(&self) -> Option<LeaderEpoch> {
         self.entries.last().map(|entry| entry.epoch)
     }
@@ -52,21 +50,21 @@ impl LeaderEpochs {
 
     /// Appends an epoch as Kafka does. It first drops the entries whose epoch or start offset is not lower.
     fn assign(&mut self, entry: EpochEntry) {
-        let known = self.entries.last();
-        if known.is_some_and(|last| last.epoch == entry.epoch && entry.start_offset >= last.start_offset) {
+        let last = self.entries.last();
+        if last.is_some_and(|last| last.epoch == entry.epoch && entry.start_offset >= last.start_offset) {
             return;
         }
-        let kept =
+        let last_kept =
             self.entries.iter().rposition(|old| old.epoch < entry.epoch && old.start_offset < entry.start_offset);
-        self.entries.truncate(kept.map_or(0, |at| at + 1));
+        self.entries.truncate(last_kept.map_or(0, |at| at + 1));
         self.entries.push(entry);
-        self.written = true;
+        self.is_rewritten = true;
     }
 
     /// Drops epochs that start at `end` or later (`truncateFromEnd`).
     pub(crate) fn truncate_from_end(&mut self, end: Offset) {
         while self.entries.pop_if(|entry| entry.start_offset >= end).is_some() {
-            self.written = true;
+            self.is_rewritten = true;
         }
     }
 
@@ -77,7 +75,7 @@ impl LeaderEpochs {
             return;
         };
         self.entries.insert(0, EpochEntry { epoch: last.epoch, start_offset: start });
-        self.written = true;
+        self.is_rewritten = true;
     }
 
     /// Returns the exclusive end offset of `epoch` in a log that ends at `log_end` (`endOffsetFor`). An unknown epoch
@@ -92,7 +90,7 @@ impl LeaderEpochs {
     /// Removes all entries (`clearAndFlush`).
     pub(crate) fn clear(&mut self) {
         self.entries.clear();
-        self.written = true;
+        self.is_rewritten = true;
     }
 }
 
@@ -120,7 +118,7 @@ mod tests {
         }
         epochs.truncate_from_end(Offset(3));
         assert_eq!(entries(&epochs), [(1, 0)]);
-        assert!(epochs.is_written());
+        assert!(epochs.is_rewritten());
     }
 
     #[test]
@@ -146,6 +144,6 @@ mod tests {
         assert_eq!(entries(&epochs), [(3, 12), (5, 20)]);
         let mut untouched = cache(&[(3, 10)]);
         untouched.truncate_from_start(Offset(9));
-        assert!(!untouched.is_written());
+        assert!(!untouched.is_rewritten());
     }
 }

@@ -30,8 +30,8 @@ pub(crate) use damage::{DamageCause, DamageSigns, DamagedPlace, Surroundings};
 pub(crate) use header_walk::{HeaderTimes, NextOffsetWalk, OpenTransactions, TimeWalk, WalkUntil, WalkedEnd};
 pub(crate) use index_builder::IndexBuilder;
 pub(crate) use leader_epochs::LeaderEpochs;
-pub(crate) use offset_gap::{GapSearch, OffsetGap, gap_suspects};
-pub(crate) use offset_search::{OffsetIndexSearch, OffsetLookup, OffsetSearch, TimeIndexSearch, txn_index_cut};
+pub(crate) use offset_gap::{GapSearch, OffsetGap, segments_before_gaps};
+pub(crate) use offset_search::{OffsetIndexSearch, OffsetLookup, OffsetSearch, TimeIndexSearch, txn_index_truncation};
 pub(crate) use parser::{Feed, SegmentLimits, SegmentParser};
 pub(crate) use producer_events::ProducerEvent;
 pub(crate) use producer_replay::{ProducerReplay, ReplayedEvents};
@@ -43,8 +43,8 @@ pub(crate) use shortcut::{CrashedSegment, FullReadReason, Shortcut, SkippedPrefi
 pub(crate) use split_walk::{SegmentSplit, SplitIndexing, SplitPiece, SplitWalk};
 pub(crate) use usage::{Usage, UsageByKind, UsageKind};
 pub(crate) use walk::{
-    BatchWalk, Corrected, Correction, DamagedRange, Defect, RangeDoubt, SegmentContext, SegmentPart, SegmentSource,
-    Witnesses, correct, header_at, may_correct, shows_compaction, valid_at,
+    BatchWalk, CorrectedBatch, Correction, DamagedRange, Defect, RangeDoubt, SegmentContext, SegmentPart,
+    SegmentSource, Witnesses, correct, header_at, may_correct, shows_compaction, valid_header_at,
 };
 
 pub use damage::Damage;

@@ -1,5 +1,4 @@
-//! Segments that are missing from a log. Kafka does not notice them, and consumers silently skip their
-//! records.
+//! Describes segments that are missing from a log. Kafka does not notice them, and consumers skip their records.
 
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +54,6 @@ impl GapSearch {
 }
 
 impl OffsetGap {
-    /// The next step for the operator.
     pub(crate) const NEXT: &str =
         "Other replicas may have these records. Compare their offsets before this broker becomes leader.";
 
@@ -91,18 +89,16 @@ impl OffsetGap {
 /// neighbor's bytes per offset. `segments` has the base offsets and sizes in order, with the active segment last.
 ///
 /// With fewer than three closed segments, all of them are returned.
-pub(crate) fn gap_suspects(segments: &[(Offset, u64)]) -> Vec<usize> {
+pub(crate) fn segments_before_gaps(segments: &[(Offset, u64)]) -> Vec<usize> {
     let bytes_and_span = |[(base, bytes), (next, _)]: &[(Offset, u64); 2]| {
         (u128::from(*bytes), u128::try_from(next.0.saturating_sub(base.0)).unwrap_or(0))
     };
     let closed: Vec<(u128, u128)> = segments.array_windows().map(bytes_and_span).collect();
-    // A missing segment makes the one before it seem to span more offsets. The threshold allows for varying record
-    // sizes.
-    let is_sparser =
-        |of: (u128, u128), than: Option<&(u128, u128)>| than.is_some_and(|than| of.0 * than.1 < than.0 * of.1 / 3 * 2);
-    let suspects = closed.iter().enumerate().filter(|(number, of)| {
-        let before = number.checked_sub(1).and_then(|number| closed.get(number));
-        closed.len() < 3 || is_sparser(**of, before) || is_sparser(**of, closed.get(number + 1))
+    // A missing segment makes the one before it seem to span more offsets. Two thirds allow for varying record sizes.
+    let suspects = closed.iter().enumerate().filter(|&(number, &(bytes, span))| {
+        let is_denser = |&(other_bytes, other_span): &(u128, u128)| bytes * other_span < other_bytes * span / 3 * 2;
+        let previous = number.checked_sub(1).and_then(|number| closed.get(number));
+        closed.len() < 3 || previous.is_some_and(is_denser) || closed.get(number + 1).is_some_and(is_denser)
     });
     suspects.map(|(number, _)| number).collect()
 }
@@ -113,7 +109,7 @@ mod tests {
 
     fn suspects(segments: &[(i64, u64)]) -> Vec<usize> {
         let segments: Vec<(Offset, u64)> = segments.iter().map(|(base, bytes)| (Offset(*base), *bytes)).collect();
-        gap_suspects(&segments)
+        segments_before_gaps(&segments)
     }
 
     #[test]

@@ -54,12 +54,12 @@ pub(super) struct OffsetFinder {
     search: OffsetSearch,
     target: Offset,
     /// The position and last offset of the previous batch, whose base offset is below the target.
-    before: Option<(u64, Offset)>,
+    previous: Option<(u64, Offset)>,
 }
 
 impl OffsetFinder {
     pub(super) fn new(search: OffsetSearch, target: Offset) -> Self {
-        Self { search, target, before: None }
+        Self { search, target, previous: None }
     }
 
     /// Processes the batch at `position`, where `bytes` starts. Returns the position of the batch with the target, once
@@ -77,25 +77,22 @@ impl OffsetFinder {
         if self.search == OffsetSearch::LastOffset {
             return Ok(Some(position));
         }
-        let base = base_of(frame, position, bytes)?;
+        let base = read_base_offset(frame, position, bytes)?;
         if self.search == OffsetSearch::BaseOffset && base < self.target {
-            self.before = Some((position, last_offset));
+            self.previous = Some((position, last_offset));
             return Ok(None);
         }
-        match self.at_end() {
-            Some(before) if base > self.target => Ok(Some(before)),
-            _ => Ok(Some(position)),
-        }
+        let previous = if base > self.target { self.previous_with_target() } else { None };
+        Ok(Some(previous.unwrap_or(position)))
     }
 
-    /// Returns the position of the previous batch if it contains the target.
-    pub(super) fn at_end(&self) -> Option<u64> {
-        self.before.filter(|(_, last)| *last >= self.target).map(|(position, _)| position)
+    pub(super) fn previous_with_target(&self) -> Option<u64> {
+        self.previous.filter(|(_, last)| *last >= self.target).map(|(position, _)| position)
     }
 }
 
 /// Returns a batch's base offset, decompressing a message of magic 0 or 1 if necessary.
-pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, WalkHalt> {
+pub(super) fn read_base_offset(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, WalkHalt> {
     if !frame.is_legacy() {
         return Ok(frame.offset);
     }
@@ -114,20 +111,20 @@ pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offs
 }
 
 /// Returns the slot of the last entry that is not greater than the target. It follows Kafka's exact steps, so an
-/// unsorted index gives the same result. `order` compares a slot's entry with the target.
-fn floor_slot(entries: usize, entry_len: usize, order: impl Fn(usize) -> Ordering) -> Option<usize> {
+/// unsorted index gives the same result. `compare` compares a slot's entry with the target.
+fn floor_slot(entries: usize, entry_len: usize, compare: impl Fn(usize) -> Ordering) -> Option<usize> {
     let last = entries.checked_sub(1)?;
     let first_warm = last.saturating_sub(WARM_BYTES / entry_len);
-    let (mut low, mut high) = if order(first_warm).is_lt() {
+    let (mut low, mut high) = if compare(first_warm).is_lt() {
         (first_warm, last)
-    } else if order(0).is_gt() {
+    } else if compare(0).is_gt() {
         return None;
     } else {
         (0, first_warm)
     };
     while low < high {
         let middle = (low + high).div_ceil(2);
-        match order(middle) {
+        match compare(middle) {
             Ordering::Greater => high = middle - 1,
             Ordering::Equal => return Some(middle),
             Ordering::Less => low = middle,
@@ -152,14 +149,14 @@ impl OffsetIndexSearch {
 
     /// Returns the position in the `.log` file at which a search for `offset` starts (`OffsetIndex.lookup`).
     pub fn lookup(&self, offset: Offset) -> Position {
-        let entry = self.floor(offset).and_then(|slot| self.entry(slot));
+        let entry = self.floor_slot(offset).and_then(|slot| self.entry(slot));
         let position = entry.and_then(|entry| u64::try_from(entry.position).ok());
         Position(position.unwrap_or(0))
     }
 
     /// Keeps the entries below `offset` (`OffsetIndex.truncateTo`); returns the length that is left, in bytes.
     pub fn truncate_to(&mut self, offset: Offset) -> u64 {
-        let kept = self.floor(offset).map_or(0, |slot| slot + usize::from(self.order(slot, offset).is_lt()));
+        let kept = self.floor_slot(offset).map_or(0, |slot| slot + usize::from(self.compare(slot, offset).is_lt()));
         self.entries.truncate(kept);
         (kept * offset_index::ENTRY_LEN) as u64
     }
@@ -168,11 +165,11 @@ impl OffsetIndexSearch {
         offset_index::decode(self.entries.get(slot)?).next()
     }
 
-    fn floor(&self, offset: Offset) -> Option<usize> {
-        floor_slot(self.entries.len(), offset_index::ENTRY_LEN, |slot| self.order(slot, offset))
+    fn floor_slot(&self, offset: Offset) -> Option<usize> {
+        floor_slot(self.entries.len(), offset_index::ENTRY_LEN, |slot| self.compare(slot, offset))
     }
 
-    fn order(&self, slot: usize, offset: Offset) -> Ordering {
+    fn compare(&self, slot: usize, offset: Offset) -> Ordering {
         let relative = self.entry(slot).map_or(0, |entry| i64::from(entry.relative_offset));
         self.base_offset.plus(relative).cmp(&offset)
     }
@@ -186,24 +183,22 @@ pub(crate) struct TimeIndexSearch {
 }
 
 impl TimeIndexSearch {
-    /// Decodes the index of the segment at `base_offset`.
     pub(crate) fn new(bytes: &[u8], base_offset: Offset) -> Self {
         Self { base_offset, entries: time_index::decode(bytes).collect() }
     }
 
     /// Keeps the entries whose offset is below `offset` (`TimeIndex.truncateTo`).
     pub(crate) fn truncate_to(&mut self, offset: Offset) {
-        let order = |slot: usize| self.offset(slot).cmp(&offset);
-        let floor = floor_slot(self.entries.len(), time_index::ENTRY_LEN, order);
-        let kept = floor.map_or(0, |slot| slot + usize::from(order(slot).is_lt()));
+        let compare = |slot: usize| self.offset_at(slot).cmp(&offset);
+        let floor = floor_slot(self.entries.len(), time_index::ENTRY_LEN, compare);
+        let kept = floor.map_or(0, |slot| slot + usize::from(compare(slot).is_lt()));
         self.entries.truncate(kept);
     }
 
-    /// Returns the last entry's timestamp and offset; `None` if it has none.
     pub(crate) fn last(&self) -> Option<(Timestamp, Offset)> {
         let last = self.entries.len().checked_sub(1)?;
         let entry = self.entries.get(last)?;
-        Some((entry.timestamp, self.offset(last)))
+        Some((entry.timestamp, self.offset_at(last)))
     }
 
     /// Appends an entry as Kafka does when it closes a segment: only if the timestamp is larger and the offset is not
@@ -223,7 +218,7 @@ impl TimeIndexSearch {
         time_index::encode(&self.entries)
     }
 
-    fn offset(&self, slot: usize) -> Offset {
+    fn offset_at(&self, slot: usize) -> Offset {
         let relative = self.entries.get(slot).map_or(0, |entry| i64::from(entry.relative_offset));
         self.base_offset.plus(relative)
     }
@@ -231,7 +226,7 @@ impl TimeIndexSearch {
 
 /// Returns the position of the first transaction index entry that ends at or after `offset`; `None` if there is none
 /// (`TransactionIndex.truncateTo`).
-pub(crate) fn txn_index_cut(bytes: &[u8], offset: Offset) -> Option<u64> {
+pub(crate) fn txn_index_truncation(bytes: &[u8], offset: Offset) -> Option<u64> {
     txn_index::decode(bytes).position(|txn| txn.last_offset >= offset).map(|slot| (slot * txn_index::ENTRY_LEN) as u64)
 }
 

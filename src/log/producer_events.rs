@@ -23,7 +23,7 @@ pub(super) const ABORTS_PER_EVENT: usize = 3;
 /// A summary is made whenever the events have doubled, and have grown by this many.
 const SUMMARY_STEP: usize = 1024;
 /// The size of a cache that avoids map lookups when producers alternate.
-const RECENT: usize = 64;
+const CACHED_RUNS: usize = 64;
 
 /// One change to a producer's state (`ProducerAppendInfo`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,7 +83,6 @@ pub struct TransactionMarker {
 }
 
 impl ProducerEvent {
-    /// Returns the offset at which the event starts, if it has one.
     pub(super) fn offset(&self) -> Option<Offset> {
         match self {
             Self::Data(run) => Some(run.first_base_offset),
@@ -101,48 +100,48 @@ impl ProducerEvent {
     }
 }
 
-/// The events of a segment so far.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ProducerEvents {
     pub(super) events: Vec<ProducerEvent>,
     /// The index in `events` of each producer's open run.
-    runs: HashMap<ProducerId, usize>,
+    open_runs: HashMap<ProducerId, usize>,
     /// The runs of the producers seen last, by the low bits of their ids.
-    recent: [Option<(ProducerId, usize)>; RECENT],
+    run_cache: [Option<(ProducerId, usize)>; CACHED_RUNS],
     limit: usize,
+    /// Whether all events were dropped, so that the caller must replay the batches.
     pub(super) overflowed: bool,
     pub(super) transactions: TransactionSummary,
     /// The number of events at which the inner transactions are left out next; `None` keeps them all.
-    summary_at: Option<usize>,
+    next_summary_at: Option<usize>,
     /// Whether events may have been left out.
     pub(super) is_summary: bool,
-    /// The number of events that `scan_state` has saved. The later ones must keep the markers of their open
-    /// transactions.
-    saved: usize,
+    /// How many events are in a saved scan already. Only later ones are summarized, so that the markers which end the
+    /// saved open transactions stay.
+    saved_count: usize,
 }
 
 impl ProducerEvents {
     pub(crate) fn new(limit: usize) -> Self {
         Self {
             events: Vec::new(),
-            runs: HashMap::default(),
-            recent: [None; RECENT],
+            open_runs: HashMap::default(),
+            run_cache: [None; CACHED_RUNS],
             limit,
             overflowed: false,
             transactions: TransactionSummary::default(),
-            summary_at: None,
+            next_summary_at: None,
             is_summary: false,
-            saved: 0,
+            saved_count: 0,
         }
     }
 
     pub(super) fn allow_summary(&mut self) {
-        self.summary_at.get_or_insert(SUMMARY_STEP);
+        self.next_summary_at.get_or_insert(SUMMARY_STEP);
     }
 
-    /// Appends events and aborts that `scan_state` has saved, and joins a run that was saved in pieces. Returns `None`
-    /// if an abort comes after the last event, which means that the saved state is invalid.
+    /// Appends the events and aborts of a saved scan, and joins a run that was saved in pieces. Returns `None` if an
+    /// abort comes after the last event, which means that the saved scan is invalid.
     pub(super) fn restore(&mut self, events: Vec<ProducerEvent>, mut aborts: &[ScannedAbort]) -> Option<()> {
         self.is_summary = true;
         for event in events {
@@ -151,15 +150,15 @@ impl ProducerEvents {
                 self.transactions.add_abort(*abort);
             }
             if let ProducerEvent::Data(piece) = event {
-                if let Some(ProducerEvent::Data(run)) = self.runs.get(&id).and_then(|at| self.events.get_mut(*at))
+                if let Some(ProducerEvent::Data(run)) = self.open_runs.get(&id).and_then(|at| self.events.get_mut(*at))
                     && (run.producer_epoch, run.transactional) == (piece.producer_epoch, piece.transactional)
                 {
                     *run = DataRun { first_base_offset: run.first_base_offset, ..piece };
                     continue;
                 }
-                self.runs.insert(id, self.events.len());
+                self.open_runs.insert(id, self.events.len());
             } else {
-                self.runs.remove(&id);
+                self.open_runs.remove(&id);
             }
             self.push(event);
         }
@@ -169,17 +168,17 @@ impl ProducerEvents {
         aborts.is_empty().then_some(())
     }
 
-    /// Returns what to save next: the saved runs that have since grown to `from` or later, then the new events,
-    /// summarized.
-    pub(super) fn unsaved(&self, from: Offset) -> Vec<ProducerEvent> {
+    /// Returns what to save next: the saved runs that have grown, and then a summary of the new events. `from` is the
+    /// first offset that the last save did not cover.
+    pub(super) fn unsaved_events(&self, from: Offset) -> Vec<ProducerEvent> {
         let has_grown = |event: &&ProducerEvent| matches!(event, ProducerEvent::Data(run) if run.last_offset >= from);
-        self.events.iter().take(self.saved).filter(has_grown).copied().chain(self.summary_from(self.saved)).collect()
+        let grown = self.events.iter().take(self.saved_count).filter(has_grown).copied();
+        grown.chain(self.summary_from(self.saved_count)).collect()
     }
 
-    /// Notes that all events so far are saved.
     pub(super) fn mark_saved(&mut self) {
         self.summarize_from(0);
-        self.saved = self.events.len();
+        self.saved_count = self.events.len();
     }
 
     fn summary_from(&self, start: usize) -> Vec<ProducerEvent> {
@@ -191,13 +190,14 @@ impl ProducerEvents {
         let kept = self.summary_from(start);
         if start + kept.len() < self.events.len() {
             self.events.splice(start.., kept);
-            (self.is_summary, self.recent) = (true, [None; RECENT]);
+            self.is_summary = true;
+            self.run_cache = [None; CACHED_RUNS];
             // An open run is its producer's last event.
             for (at, event) in self.events.iter().enumerate().skip(start) {
-                self.runs.entry(event.producer_id()).and_modify(|run| *run = at);
+                self.open_runs.entry(event.producer_id()).and_modify(|run| *run = at);
             }
         }
-        self.summary_at = Some(2 * self.events.len() + SUMMARY_STEP);
+        self.next_summary_at = Some(2 * self.events.len() + SUMMARY_STEP);
     }
 
     /// Returns the events and the aborts; `None` if the batches must be replayed to get them.
@@ -213,15 +213,14 @@ impl ProducerEvents {
             let header = *header;
             return self.on_control(&header, bytes);
         }
-        let recent = self.recent.get(slot_of(header.producer_id)).copied().flatten();
-        if let Some((id, index)) = recent
+        if let Some((id, index)) = self.run_cache.get(cache_slot(header.producer_id)).copied().flatten()
             && id == header.producer_id
             && self.extend_run(index, header)
         {
             return Ok(());
         }
         let header = *header;
-        self.on_other_run(&header);
+        self.on_uncached_batch(&header);
         Ok(())
     }
 
@@ -231,43 +230,43 @@ impl ProducerEvents {
         let Some(ProducerEvent::Data(run)) = self.events.get_mut(index) else {
             return false;
         };
-        let same =
+        let is_same_run =
             run.producer_epoch == header.producer_epoch && run.transactional == header.attributes.is_transactional();
-        if same {
+        if is_same_run {
             run.last_sequence = header.last_sequence();
             run.last_offset = header.last_offset();
             run.offset_delta = header.last_offset_delta;
             run.timestamp = header.max_timestamp;
         }
-        same
+        is_same_run
     }
 
     #[inline(never)]
-    fn on_other_run(&mut self, header: &BatchHeader) {
+    fn on_uncached_batch(&mut self, header: &BatchHeader) {
         if self.overflowed {
             return;
         }
         let id = header.producer_id;
-        let known = self.runs.get(&id).copied();
-        let index = known.filter(|index| self.extend_run(*index, header)).unwrap_or(self.events.len());
-        self.runs.insert(id, index);
-        self.remember(id, Some(index));
+        let open_run = self.open_runs.get(&id).copied();
+        let index = open_run.filter(|index| self.extend_run(*index, header)).unwrap_or(self.events.len());
+        self.open_runs.insert(id, index);
+        self.cache_run(id, Some(index));
         if index == self.events.len() {
             self.push(ProducerEvent::Data(DataRun::of_batch(header)));
         }
     }
 
-    fn remember(&mut self, id: ProducerId, run: Option<usize>) {
-        if let Some(recent) = self.recent.get_mut(slot_of(id)) {
-            *recent = run.map(|run| (id, run));
+    fn cache_run(&mut self, id: ProducerId, run: Option<usize>) {
+        if let Some(slot) = self.run_cache.get_mut(cache_slot(id)) {
+            *slot = run.map(|run| (id, run));
         }
     }
 
     #[inline(never)]
     fn on_control(&mut self, header: &BatchHeader, bytes: &[u8]) -> Result<(), ControlError> {
         let id = header.producer_id;
-        self.runs.remove(&id);
-        self.remember(id, None);
+        self.open_runs.remove(&id);
+        self.cache_run(id, None);
         match decode_end_txn_marker(bytes)? {
             None => self.push(ProducerEvent::Emptied(id)),
             Some(marker) => self.push(ProducerEvent::Marker(TransactionMarker {
@@ -282,21 +281,18 @@ impl ProducerEvents {
         Ok(())
     }
 
-    /// Adds an event. All events are dropped (an *overflow*) if there are too many, or if offsets go back after some
-    /// were summarized. The caller must then replay the batches.
+    /// Adds an event. All events are dropped if there are too many, or if offsets go back after some were summarized.
     fn push(&mut self, event: ProducerEvent) {
         if self.overflowed {
             return;
         }
         let goes_back = self.transactions.on_event(&event);
         self.events.push(event);
-        if self.events.len() > self.limit
-            || self.transactions.aborts.len() / ABORTS_PER_EVENT >= self.limit
-            || goes_back && self.is_summary
-        {
+        let has_too_many_aborts = self.transactions.aborts.len() / ABORTS_PER_EVENT >= self.limit;
+        if self.events.len() > self.limit || has_too_many_aborts || goes_back && self.is_summary {
             self.overflow();
-        } else if self.summary_at.is_some_and(|count| self.events.len() >= count) {
-            self.summarize_from(self.saved);
+        } else if self.next_summary_at.is_some_and(|count| self.events.len() >= count) {
+            self.summarize_from(self.saved_count);
         }
     }
 
@@ -306,9 +302,9 @@ impl ProducerEvents {
 }
 
 #[inline]
-fn slot_of(id: ProducerId) -> usize {
+fn cache_slot(id: ProducerId) -> usize {
     let [.., low] = id.0.to_be_bytes();
-    usize::from(low) % RECENT
+    usize::from(low) % CACHED_RUNS
 }
 
 /// An ABORT marker, with what the scanned batches before it show.
@@ -317,14 +313,14 @@ pub(crate) struct ScannedAbort {
     pub(crate) producer_id: ProducerId,
     pub(crate) offset: Offset,
     /// The first scanned batch of its transaction.
-    pub(crate) first: Option<Offset>,
+    pub(crate) first_offset: Option<Offset>,
     /// The first scanned batch of the oldest transaction that another producer had open.
     pub(super) oldest_other: Option<Offset>,
 }
 
 impl ScannedAbort {
     pub(super) fn of_marker(producer_id: ProducerId, offset: Offset) -> Self {
-        Self { producer_id, offset, first: None, oldest_other: None }
+        Self { producer_id, offset, first_offset: None, oldest_other: None }
     }
 
     /// Returns its entry in the transaction index. A marker that ends no transaction has none.
@@ -332,7 +328,7 @@ impl ScannedAbort {
         Some(AbortedTxn {
             version: 0,
             producer_id: self.producer_id,
-            first_offset: self.first?,
+            first_offset: self.first_offset?,
             last_offset: self.offset,
             last_stable_offset: self.oldest_other.unwrap_or(self.offset.plus(1)),
         })
@@ -340,9 +336,13 @@ impl ScannedAbort {
 
     /// Completes the abort with the state before its batches: `own` is the first offset of this producer's open
     /// transaction, and `open` has all open transactions by their first offsets.
-    pub(super) fn after(self, own: Option<Offset>, open: &BTreeMap<Offset, ProducerId>) -> Self {
+    pub(super) fn with_open_transactions(self, own: Option<Offset>, open: &BTreeMap<Offset, ProducerId>) -> Self {
         let other = open.iter().find(|(_, id)| **id != self.producer_id).map(|(first, _)| *first);
-        Self { first: own.or(self.first), oldest_other: other.into_iter().chain(self.oldest_other).min(), ..self }
+        Self {
+            first_offset: own.or(self.first_offset),
+            oldest_other: other.into_iter().chain(self.oldest_other).min(),
+            ..self
+        }
     }
 
     /// Removes and returns the leading `aborts` whose offsets are at or before that of `event`.
@@ -356,10 +356,11 @@ impl ScannedAbort {
 #[derive(Debug, Default)]
 pub(super) struct TransactionSummary {
     first_offsets: HashMap<ProducerId, Offset>,
-    open: BTreeMap<Offset, ProducerId>,
+    open_by_offset: BTreeMap<Offset, ProducerId>,
     pub(super) aborts: Vec<ScannedAbort>,
     last_offset: Option<Offset>,
-    /// Whether offsets go back, or a transaction has other data in it. Only all events show what Kafka makes of that.
+    /// Whether offsets go back, or a producer has a non-transactional or emptied batch inside its transaction. No
+    /// events are left out then, because Kafka's state may depend on any of them.
     pub(super) is_irregular: bool,
 }
 
@@ -373,15 +374,16 @@ impl TransactionSummary {
         self.is_irregular |= goes_back;
         match event {
             ProducerEvent::Data(run) if run.transactional => {
-                self.open.insert(*self.first_offsets.entry(producer_id).or_insert(offset), producer_id);
+                self.open_by_offset.insert(*self.first_offsets.entry(producer_id).or_insert(offset), producer_id);
             }
             ProducerEvent::Marker(marker) => {
+                // `restore` adds a saved abort before its marker, and the marker must not add it again.
                 let is_restored = !goes_back && self.aborts.last().is_some_and(|abort| abort.offset == offset);
                 if marker.aborts && !is_restored {
                     self.add_abort(ScannedAbort::of_marker(producer_id, offset));
                 }
                 if let Some(first) = self.first_offsets.remove(&producer_id) {
-                    self.open.remove(&first);
+                    self.open_by_offset.remove(&first);
                 }
             }
             _ => self.is_irregular |= self.first_offsets.contains_key(&producer_id),
@@ -390,41 +392,44 @@ impl TransactionSummary {
     }
 
     fn add_abort(&mut self, abort: ScannedAbort) {
-        self.aborts.push(abort.after(self.first_offsets.get(&abort.producer_id).copied(), &self.open));
+        self.aborts.push(
+            abort.with_open_transactions(self.first_offsets.get(&abort.producer_id).copied(), &self.open_by_offset),
+        );
     }
 }
 
-/// The indexes of some events of one producer.
+/// The indexes of the markers between which one producer's inner transactions lie.
 #[derive(Default)]
-struct ProducerPlaces {
+struct TransactionBounds {
     has_transaction: bool,
     /// The marker that ends its first transaction.
     first_end: Option<usize>,
     last_marker: usize,
-    /// The marker before its last data. It can be the last to have a coordinator epoch.
-    before_last_data: usize,
+    /// The marker before its last transactional data. It stays, as it may be the last with a coordinator epoch.
+    inner_end: usize,
 }
 
 /// Returns the events that lead from any producer state to the same state as all of `events`.
 fn without_inner_transactions(events: &[ProducerEvent]) -> Vec<ProducerEvent> {
-    let mut producers: HashMap<ProducerId, ProducerPlaces> = HashMap::default();
+    let mut producers: HashMap<ProducerId, TransactionBounds> = HashMap::default();
     for (at, event) in events.iter().enumerate() {
         match event {
             ProducerEvent::Data(run) if run.transactional => {
-                let places = producers.entry(run.producer_id).or_default();
-                (places.has_transaction, places.before_last_data) = (true, places.last_marker);
+                let bounds = producers.entry(run.producer_id).or_default();
+                bounds.has_transaction = true;
+                bounds.inner_end = bounds.last_marker;
             }
             ProducerEvent::Marker(marker) => {
-                let places = producers.entry(marker.producer_id).or_default();
-                places.first_end = places.first_end.or(places.has_transaction.then_some(at));
-                places.last_marker = at;
+                let bounds = producers.entry(marker.producer_id).or_default();
+                bounds.first_end = bounds.first_end.or(bounds.has_transaction.then_some(at));
+                bounds.last_marker = at;
             }
             _ => {}
         }
     }
     let is_inner = |at: usize, event: &ProducerEvent| {
-        let places = producers.get(&event.producer_id());
-        places.is_some_and(|places| places.first_end.is_some_and(|first| first < at) && at < places.before_last_data)
+        let bounds = producers.get(&event.producer_id());
+        bounds.is_some_and(|bounds| bounds.first_end.is_some_and(|first| first < at) && at < bounds.inner_end)
     };
     events.iter().enumerate().filter(|(at, event)| !is_inner(*at, event)).map(|(_, event)| *event).collect()
 }
@@ -487,7 +492,7 @@ mod tests {
                 }
                 let known = scanned.transactions.aborts.len();
                 scanned.restore(events, &[]).unwrap();
-                restored.restore(scanned.unsaved(from), &scanned.transactions.aborts[known..]).unwrap();
+                restored.restore(scanned.unsaved_events(from), &scanned.transactions.aborts[known..]).unwrap();
                 restored.mark_saved();
                 if is_prescan { scanned = new() } else { scanned.mark_saved() }
             }

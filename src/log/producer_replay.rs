@@ -1,4 +1,5 @@
-//! Rereads a segment's producer events without verifying checksums (`UnifiedLog.rebuildProducerState`).
+//! Rereads a segment for its *producer events*, the changes that its batches make to the producer state. Like Kafka's
+//! `UnifiedLog.rebuildProducerState`, it verifies no checksums, and it fails where Kafka's startup would.
 
 use super::header_walk::{WalkHalt, last_offset, parse_at, whole_batch};
 use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch};
@@ -20,10 +21,9 @@ pub struct ReplayedEvents {
 #[derive(Debug)]
 enum ReplayPhase {
     /// Searching for the end of the range, which Kafka does first.
-    End(OffsetFinder),
-    /// Searching for the start of the range.
-    Begin(OffsetFinder),
-    Events,
+    FindEnd(OffsetFinder),
+    FindStart(OffsetFinder),
+    Collect,
     Done,
 }
 
@@ -35,9 +35,8 @@ pub struct ProducerReplay {
     search: OffsetSearch,
     position: u64,
     len: u64,
-    /// The end position of the range.
-    end: u64,
-    wanted: usize,
+    range_end: u64,
+    requested_len: usize,
     events: ProducerEvents,
     fatal: Option<String>,
 }
@@ -47,8 +46,8 @@ impl ProducerReplay {
     /// before the batch that contains `to`.
     pub fn new(from: OffsetLookup, to: Option<OffsetLookup>, len: u64, search: OffsetSearch) -> Self {
         let (phase, position) = match to {
-            Some(to) => (ReplayPhase::End(OffsetFinder::new(search, to.offset)), to.position.0),
-            None => (ReplayPhase::Begin(OffsetFinder::new(search, from.offset)), from.position.0),
+            Some(to) => (ReplayPhase::FindEnd(OffsetFinder::new(search, to.offset)), to.position.0),
+            None => (ReplayPhase::FindStart(OffsetFinder::new(search, from.offset)), from.position.0),
         };
         Self {
             phase,
@@ -56,8 +55,9 @@ impl ProducerReplay {
             search,
             position,
             len,
-            end: len,
-            wanted: 0,
+            range_end: len,
+            requested_len: 0,
+            // Without a limit on their number, no events are dropped, so `finish` always gets them.
             events: ProducerEvents::new(usize::MAX),
             fatal: None,
         }
@@ -69,56 +69,57 @@ impl ProducerReplay {
     }
 
     /// Processes the batch at the start of `rest`, or the end of the batches.
-    fn step(&mut self, rest: &[u8]) -> Result<(), WalkHalt> {
+    fn on_next_batch(&mut self, rest: &[u8]) -> Result<(), WalkHalt> {
         let batch = parse_at(rest, self.position, self.len)?;
         let finder = match &mut self.phase {
-            ReplayPhase::End(finder) | ReplayPhase::Begin(finder) => Some(finder),
-            ReplayPhase::Events | ReplayPhase::Done => None,
+            ReplayPhase::FindEnd(finder) | ReplayPhase::FindStart(finder) => Some(finder),
+            ReplayPhase::Collect | ReplayPhase::Done => None,
         };
         let Some((frame, header)) = batch else {
-            let last = finder.and_then(|finder| finder.at_end());
-            return self.found(last);
+            // No batch is left, so a search can only succeed with the last batch that it has seen.
+            let found = finder.and_then(|finder| finder.previous_with_target());
+            return self.finish_phase(found);
         };
         if let Some(finder) = finder {
             let found = finder.on_batch(self.position, &frame, last_offset(&frame, header.as_ref()), rest)?;
             if found.is_some() {
-                return self.found(found);
+                return self.finish_phase(found);
             }
         } else {
-            self.gather(&frame, header.as_ref(), rest)?;
+            self.collect_events(&frame, header.as_ref(), rest)?;
         }
         self.position += frame.size;
         Ok(())
     }
 
-    /// Finishes the current search and moves to the next phase.
-    fn found(&mut self, position: Option<u64>) -> Result<(), WalkHalt> {
+    /// Moves to the next phase. `position` is that of the batch which the current search has found, if any.
+    fn finish_phase(&mut self, position: Option<u64>) -> Result<(), WalkHalt> {
         match self.phase {
-            ReplayPhase::End(_) => {
-                self.end = position.unwrap_or(self.len);
-                self.phase = ReplayPhase::Begin(OffsetFinder::new(self.search, self.from.offset));
+            ReplayPhase::FindEnd(_) => {
+                self.range_end = position.unwrap_or(self.len);
+                self.phase = ReplayPhase::FindStart(OffsetFinder::new(self.search, self.from.offset));
                 self.position = self.from.position.0;
             }
-            ReplayPhase::Begin(_) => {
+            ReplayPhase::FindStart(_) => {
                 // If no batch contains the offset, the range is empty.
-                let begin = position.unwrap_or(self.end);
-                if begin > self.end {
+                let start = position.unwrap_or(self.range_end);
+                if start > self.range_end {
                     return Err(WalkHalt::Fatal(format!(
-                        "the batch at offset {} is at byte {begin}, past the end of the range \
+                        "the batch at offset {} is at byte {start}, past the end of the range \
                          read ({})",
-                        self.from.offset, self.end
+                        self.from.offset, self.range_end
                     )));
                 }
-                self.phase = ReplayPhase::Events;
-                self.position = begin;
-                self.len = self.end;
+                self.phase = ReplayPhase::Collect;
+                self.position = start;
+                self.len = self.range_end;
             }
-            ReplayPhase::Events | ReplayPhase::Done => self.phase = ReplayPhase::Done,
+            ReplayPhase::Collect | ReplayPhase::Done => self.phase = ReplayPhase::Done,
         }
         Ok(())
     }
 
-    fn gather(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
+    fn collect_events(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let Some(header) = header.filter(|header| header.producer_id.is_some()) else {
             return Ok(());
         };
@@ -146,21 +147,22 @@ impl SegmentParser for ProducerReplay {
 
     fn feed(&mut self, window: &[u8]) -> Feed {
         let start = self.position;
-        if window.len() < self.wanted {
+        // A window that is shorter than requested means that the file has shrunk and ends here.
+        if window.len() < self.requested_len {
             return Feed::Done;
         }
         while !matches!(self.phase, ReplayPhase::Done) {
             // A finished search may have moved the position outside of this window.
             let rest = self.position.checked_sub(start).and_then(|at| window.get(usize::try_from(at).ok()?..));
             let Some(rest) = rest else {
-                self.wanted = 0;
+                self.requested_len = 0;
                 return Feed::More { needed: 0 };
             };
-            match self.step(rest) {
+            match self.on_next_batch(rest) {
                 Ok(()) => {}
-                Err(WalkHalt::Want(needed)) => {
-                    self.wanted = usize::try_from(needed).unwrap_or(usize::MAX);
-                    return Feed::More { needed: self.wanted };
+                Err(WalkHalt::NeedsBytes(needed)) => {
+                    self.requested_len = usize::try_from(needed).unwrap_or(usize::MAX);
+                    return Feed::More { needed: self.requested_len };
                 }
                 Err(WalkHalt::Fatal(cause)) => {
                     self.fatal = Some(cause);

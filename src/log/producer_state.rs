@@ -1,4 +1,5 @@
-//! The producers of one log, as Kafka's recovery rebuilds them (`ProducerStateManager`, `ProducerAppendInfo`).
+//! The producers of one log, as Kafka's recovery rebuilds them (`ProducerStateManager`, `ProducerAppendInfo`). Kafka
+//! writes a snapshot in the iteration order of a Java `HashMap`, so `JavaMap` reproduces that order to get equal bytes.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +55,6 @@ impl ProducerEntry {
     }
 }
 
-/// A transaction that a marker ended.
 #[derive(Debug, Clone, Copy)]
 struct CompletedTxn {
     producer_id: ProducerId,
@@ -104,16 +104,14 @@ impl ProducerState {
                 last_offset: entry.last_offset,
                 offset_delta: entry.offset_delta,
             });
-            self.producers.insert(
-                entry.producer_id.0,
-                ProducerEntry {
-                    producer_epoch: entry.producer_epoch,
-                    last_batch,
-                    timestamp: entry.timestamp,
-                    coordinator_epoch: entry.coordinator_epoch,
-                    txn_first_offset,
-                },
-            );
+            let producer = ProducerEntry {
+                producer_epoch: entry.producer_epoch,
+                last_batch,
+                timestamp: entry.timestamp,
+                coordinator_epoch: entry.coordinator_epoch,
+                txn_first_offset,
+            };
+            self.producers.insert(entry.producer_id.0, producer);
         }
     }
 
@@ -154,21 +152,22 @@ impl ProducerState {
     pub(crate) fn apply(&mut self, event: &ProducerEvent, aborted: &mut Vec<AbortedTxn>) -> Result<(), String> {
         let id = event.producer_id();
         let mut updated = self.entry_for_append(id);
-        let mut started = Vec::new();
-        let completed = append(&mut updated, event, &mut started)?;
+        let mut txn_starts = Vec::new();
+        let completed = append(&mut updated, event, &mut txn_starts)?;
         self.merge(id, &updated);
-        self.open_txns.extend(started.into_iter().map(|offset| (offset, id)));
+        self.open_txns.extend(txn_starts.into_iter().map(|offset| (offset, id)));
         let Some(completed) = completed else {
             return Ok(());
         };
         if completed.aborts {
             let abort = ScannedAbort::of_marker(id, completed.last_offset);
-            aborted.extend(abort.after(Some(completed.first_offset), &self.open_txns).index_entry());
+            aborted.extend(abort.with_open_transactions(Some(completed.first_offset), &self.open_txns).index_entry());
         }
         self.complete(&completed)
     }
 
-    /// Applies the summary of a segment, and returns its aborted transactions.
+    /// Applies the *summary* of a segment, and returns its aborted transactions. To save memory, its `events` have only
+    /// each producer's first and last transactions. So the result comes from `aborts`, the scan's list of all aborts.
     pub(crate) fn apply_summary(
         &mut self,
         events: &[ProducerEvent],
@@ -177,18 +176,17 @@ impl ProducerState {
         let mut aborted = Vec::with_capacity(aborts.len());
         for event in events {
             for abort in ScannedAbort::take_up_to(&mut aborts, event) {
-                let own = self.producers.get(abort.producer_id.0).and_then(|producer| producer.txn_first_offset);
-                aborted.extend(abort.after(own, &self.open_txns).index_entry());
+                let txn_start = self.producers.get(abort.producer_id.0).and_then(|producer| producer.txn_first_offset);
+                aborted.extend(abort.with_open_transactions(txn_start, &self.open_txns).index_entry());
             }
             self.apply(event, &mut Vec::new())?;
         }
         Ok(aborted)
     }
 
-    /// Applies one segment's events as Kafka's producer state rebuild does: grouped by producer, then merged in the
-    /// iteration order of a second map.
-    /// The error is what Kafka would fail with, such as non-transactional data inside an open transaction.
-    pub(crate) fn apply_group(&mut self, events: &[ProducerEvent]) -> Result<(), String> {
+    /// Applies one segment's events as Kafka's producer state rebuild does. It collects each producer's changes in a
+    /// temporary `HashMap`, and merges them in that map's order. It fails as [`Self::apply`] does.
+    pub(crate) fn apply_by_producer(&mut self, events: &[ProducerEvent]) -> Result<(), String> {
         let mut updates: JavaMap<(ProducerEntry, Vec<Offset>)> = JavaMap::new(Insertion::ComputeIfAbsent);
         let mut completed = Vec::new();
         for event in events {
@@ -196,20 +194,20 @@ impl ProducerState {
             if updates.get(id.0).is_none() {
                 updates.insert(id.0, (self.entry_for_append(id), Vec::new()));
             }
-            if let Some((updated, started)) = updates.get_mut(id.0) {
-                completed.extend(append(updated, event, started)?);
+            if let Some((updated, txn_starts)) = updates.get_mut(id.0) {
+                completed.extend(append(updated, event, txn_starts)?);
             }
         }
-        for (id, (updated, started)) in updates.iter() {
+        for (id, (updated, txn_starts)) in updates.iter() {
             self.merge(ProducerId(id), updated);
-            self.open_txns.extend(started.iter().map(|offset| (*offset, ProducerId(id))));
+            self.open_txns.extend(txn_starts.iter().map(|offset| (*offset, ProducerId(id))));
         }
         completed.iter().try_for_each(|txn| self.complete(txn))
     }
 
     /// Returns the copy that an append works on, which has no last batch.
     fn entry_for_append(&self, id: ProducerId) -> ProducerEntry {
-        self.producers.get(id.0).map_or(ProducerEntry::NEW, |known| ProducerEntry { last_batch: None, ..*known })
+        self.producers.get(id.0).map_or(ProducerEntry::NEW, |entry| ProducerEntry { last_batch: None, ..*entry })
     }
 
     fn merge(&mut self, id: ProducerId, updated: &ProducerEntry) {
@@ -231,20 +229,21 @@ impl ProducerState {
     }
 }
 
-/// Applies one event to a producer's entry; notes where transactions start, returns the one that it ends.
+/// Applies one event to a producer's entry. Adds a transaction that it starts to `txn_starts`, and returns one it ends.
+/// A control batch that compaction has emptied (`Emptied`) changes no entry.
 fn append(
     entry: &mut ProducerEntry,
     event: &ProducerEvent,
-    started: &mut Vec<Offset>,
+    txn_starts: &mut Vec<Offset>,
 ) -> Result<Option<CompletedTxn>, String> {
     match event {
-        ProducerEvent::Data(run) => append_data(entry, run, started).map(|()| None),
+        ProducerEvent::Data(run) => append_data(entry, run, txn_starts).map(|()| None),
         ProducerEvent::Marker(marker) => Ok(append_marker(entry, marker)),
         ProducerEvent::Emptied(_) => Ok(None),
     }
 }
 
-fn append_data(entry: &mut ProducerEntry, run: &DataRun, started: &mut Vec<Offset>) -> Result<(), String> {
+fn append_data(entry: &mut ProducerEntry, run: &DataRun, txn_starts: &mut Vec<Offset>) -> Result<(), String> {
     entry.set_epoch(run.producer_epoch);
     entry.last_batch = Some(LastBatch {
         last_sequence: run.last_sequence,
@@ -260,7 +259,7 @@ fn append_data(entry: &mut ProducerEntry, run: &DataRun, started: &mut Vec<Offse
         )),
         (None, true) => {
             entry.txn_first_offset = Some(run.first_base_offset);
-            started.push(run.first_base_offset);
+            txn_starts.push(run.first_base_offset);
             Ok(())
         }
         _ => Ok(()),
@@ -369,7 +368,7 @@ mod tests {
         }
         assert_eq!(order(&by_batch), [16, 32, 48, 0, 17, 1, 33, 5]);
         let mut by_group = ProducerState::default();
-        by_group.apply_group(&events).unwrap();
+        by_group.apply_by_producer(&events).unwrap();
         assert_eq!(order(&by_group), [0, 48, 32, 16, 33, 1, 17, 5]);
     }
 }

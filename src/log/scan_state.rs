@@ -4,8 +4,14 @@
 //! epochs, aborts and producer events that are new. All numbers are varints. Only valid batches are described: whatever
 //! ended a scan is read again.
 //!
-//! `resumed` rejects a state that undamaged batches cannot lead to. The checksum of a saved increment does not prove
+//! `resume_from` rejects a state that undamaged batches cannot lead to. A saved increment's checksum does not prove
 //! that its values are right, and a wrong offset would make the next valid batch look like damage.
+//!
+//! The scanner's `signs` are hints of damage that Kafka does not look for. A *jump* is a batch that does not start
+//! where the previous one ended, `has_odd_header` marks an unknown magic or a falling leader epoch, and `before_epochs`
+//! has the end offset of the batch before each epoch. `wrappers` counts compressed messages of magic 0 and 1, and
+//! `producer_end` is the offset after the last batch of magic 2. `overflowed` means that the producer events were too
+//! many, and were dropped. `largest_next_offset` exceeds `next_offset` only if the offsets went backward.
 
 use super::damage::{Misplaced, OffsetJump, OffsetOrder};
 use super::parser::SegmentLimits;
@@ -36,15 +42,15 @@ pub(crate) struct SavedMark {
     next_offset: Offset,
 }
 
-/// Generates `put_whole` and `read_whole`, which encode and decode the fields that every increment has in full.
-macro_rules! whole_fields {
+/// Generates `put_counters` and `read_counters`, which encode and decode the fields that every increment has in full.
+macro_rules! counter_fields {
     ($($($name:ident).+),+) => {
         impl SegmentScanner {
-            fn put_whole(&self, out: &mut Vec<u8>) {
+            fn put_counters(&self, out: &mut Vec<u8>) {
                 $(self.$($name).+.put(out);)+
             }
 
-            fn read_whole(&mut self, from: &mut Cursor<'_>) -> Option<()> {
+            fn read_counters(&mut self, from: &mut Cursor<'_>) -> Option<()> {
                 $(self.$($name).+ = IncrementField::read(from)?;)+
                 Some(())
             }
@@ -52,7 +58,7 @@ macro_rules! whole_fields {
     };
 }
 
-whole_fields! {
+counter_fields! {
     position, next_offset, largest_next_offset, producer_end, batches, records, highest_epoch, wrappers,
     signs.order, signs.has_odd_header, producers.overflowed,
     index.last_indexed_position, index.last_offset, index.last_time, index.largest_timestamp, index.largest_offset
@@ -74,8 +80,8 @@ impl SegmentScanner {
         }
     }
 
-    /// Returns the position of the last indexed batch, and the highest producer id so far or -1. Returns `None` if there
-    /// were too many producer events to keep.
+    /// Returns the position of the last indexed batch, and the highest producer id so far or -1. Returns `None` if
+    /// there were too many producer events to keep.
     pub(crate) fn last_indexed_and_highest_producer(&self) -> Option<(u64, i64)> {
         let ids = self.producers.events.iter().map(|event| event.producer_id().0);
         (!self.producers.overflowed).then(|| (self.index.last_indexed_position, ids.max().unwrap_or(-1)))
@@ -87,7 +93,7 @@ impl SegmentScanner {
     }
 
     /// Notes that the present state is saved. The returned mark shows `increment_since` where the new entries begin.
-    pub(crate) fn mark(&mut self) -> SavedMark {
+    pub(crate) fn mark_saved(&mut self) -> SavedMark {
         self.producers.mark_saved();
         SavedMark {
             position: self.position,
@@ -102,23 +108,23 @@ impl SegmentScanner {
     /// Encodes what has changed since the last `mark`. The scanner must have a [`Self::resumable_position`].
     pub(crate) fn increment_since(&self, mark: &SavedMark) -> Vec<u8> {
         let mut out = Vec::new();
-        self.put_whole(&mut out);
+        self.put_counters(&mut out);
         put_entries::<OFFSET_WORDS>(&self.index.offset_entries, mark.offset_bytes, &mut out);
         put_entries::<TIME_WORDS>(&self.index.time_entries, mark.time_bytes, &mut out);
-        put_from(&self.epochs, mark.epochs, &mut out);
-        put_from(&self.signs.before_epochs, mark.epochs, &mut out);
-        self.producers.unsaved(mark.next_offset).put(&mut out);
+        put_list_from(&self.epochs, mark.epochs, &mut out);
+        put_list_from(&self.signs.before_epochs, mark.epochs, &mut out);
+        self.producers.unsaved_events(mark.next_offset).put(&mut out);
         END_OF_EVENTS.put(&mut out);
         put_aborts(self.producers.transactions.aborts.get(mark.aborts..).unwrap_or_default(), &mut out);
         out
     }
 
     /// Gives a new scanner the state of `increments`; `None` if they are malformed, inconsistent or show damage.
-    pub(crate) fn resumed<'a>(mut self, increments: impl Iterator<Item = &'a [u8]>) -> Option<Self> {
+    pub(crate) fn resume_from<'a>(mut self, increments: impl Iterator<Item = &'a [u8]>) -> Option<Self> {
         for increment in increments {
             let from = &mut Cursor::new(increment);
             let had_overflowed = self.producers.overflowed;
-            self.read_whole(from)?;
+            self.read_counters(from)?;
             self.producers.overflowed |= had_overflowed;
             read_entries::<OFFSET_WORDS>(from, &mut self.index.offset_entries)?;
             read_entries::<TIME_WORDS>(from, &mut self.index.time_entries)?;
@@ -131,15 +137,15 @@ impl SegmentScanner {
         self.is_consistent().then_some(self)
     }
 
-    /// Returns a scanner that continues after the valid batches, in a file that now has `len` bytes. It holds none of the
-    /// entries and events so far, so it is only good for further increments.
-    pub(crate) fn continued(&self, len: u64) -> Option<Self> {
+    /// Returns a scanner that continues after the valid batches, in a file that now has `len` bytes. It holds none of
+    /// the entries and events so far, so it is only good for further increments.
+    pub(crate) fn continuation(&self, len: u64) -> Option<Self> {
         self.resumable_position().filter(|position| *position <= len)?;
         let mut next = Self::summarizing(self.base_offset, len, SegmentLimits::NONE);
         next.index = self.index.with_space_left();
-        let mut whole = Vec::new();
-        self.put_whole(&mut whole);
-        next.read_whole(&mut Cursor::new(&whole))?;
+        let mut counters = Vec::new();
+        self.put_counters(&mut counters);
+        next.read_counters(&mut Cursor::new(&counters))?;
         Some(next)
     }
 
@@ -154,7 +160,7 @@ impl SegmentScanner {
         ends_file || self.resumable_position().is_none()
     }
 
-    /// Checks that the fields agree with each other and show no damage, which only the batches can prove.
+    /// Checks that the fields agree and show no damage. Damage is reported only from the batches, not a saved state.
     fn is_consistent(&self) -> bool {
         self.position <= self.len
             && self.has_consistent_offsets()
@@ -185,19 +191,19 @@ impl SegmentScanner {
             && (self.batches == 0) == (self.position == 0)
     }
 
-    /// Checks that no batch is misplaced, and that the last gap, if there is one, is within the scanned bytes and
-    /// offsets.
+    /// Checks that no batch is misplaced, and that the last gap, if any, is within the scanned bytes and offsets.
     fn has_consistent_gaps(&self) -> bool {
         let order = &self.signs.order;
         order.misplaced.is_empty()
             && order.last_jump.is_some() == (order.gaps > 0)
             && order.last_jump.is_none_or(|jump| {
-                let place = jump.position.saturating_add(jump.size).cmp(&self.position);
+                let end_order = jump.position.saturating_add(jump.size).cmp(&self.position);
+                // The batch after the gap is the last one by position exactly if it is the last one by offset.
                 jump.is_gap()
                     && jump.span > 0
                     && self.has_scanned(jump.expected)
-                    && place.is_le()
-                    && place == jump.stored_end().cmp(&self.next_offset)
+                    && end_order.is_le()
+                    && end_order == jump.stored_end().cmp(&self.next_offset)
             })
     }
 
@@ -219,25 +225,25 @@ impl SegmentScanner {
         let entries = time_index::decode(&index.time_entries)
             .map(|entry| (entry.timestamp, self.base_offset.plus(entry.relative_offset.into())));
         let last = entries.clone().next_back();
-        let mut all = entries.chain(index.largest().filter(|largest| Some(*largest) != last));
+        let mut all = entries.chain(index.largest_time().filter(|largest| Some(*largest) != last));
         index.last_time == last
-            && index.largest() >= last
+            && index.largest_time() >= last
             && all.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
             && all.all(|(_, offset)| self.has_scanned(offset))
     }
 
     fn has_consistent_epochs(&self) -> bool {
         let epochs = &self.epochs;
-        let before = &self.signs.before_epochs;
+        let previous_ends = &self.signs.before_epochs;
         !self.signs.has_odd_header
             && self.highest_epoch == epochs.last().map_or(LeaderEpoch(-1), |entry| entry.epoch)
             && epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset < b.start_offset)
-            && epochs.len() == before.len()
-            && epochs.iter().zip(before).all(|(entry, before)| {
+            && epochs.len() == previous_ends.len()
+            && epochs.iter().zip(previous_ends).all(|(entry, previous_end)| {
                 entry.epoch.0 >= 0
                     && self.has_scanned(entry.start_offset)
-                    && (self.base_offset..=entry.start_offset).contains(before)
-                    && (*before == entry.start_offset || self.signs.order.gaps > 0)
+                    && (self.base_offset..=entry.start_offset).contains(previous_end)
+                    && (*previous_end == entry.start_offset || self.signs.order.gaps > 0)
             })
     }
 
@@ -249,10 +255,11 @@ impl SegmentScanner {
             ProducerEvent::Emptied(_) => None,
         });
         let aborts = &self.producers.transactions.aborts;
-        let mut named = aborts.iter().flat_map(|abort| [Some(abort.offset), abort.first, abort.oldest_other]).flatten();
+        let abort_offsets =
+            aborts.iter().flat_map(|abort| [Some(abort.offset), abort.first_offset, abort.oldest_other]);
         (self.base_offset..=self.next_offset).contains(&end)
             && aborts.is_sorted_by(|a, b| a.offset < b.offset)
-            && named.all(|offset| self.has_scanned(offset))
+            && abort_offsets.flatten().all(|offset| self.has_scanned(offset))
             && spans.clone().is_sorted_by(|a, b| a.0 < b.0)
             && spans.all(|(first, last)| self.has_scanned(first) && (first..end).contains(&last))
     }
@@ -283,16 +290,17 @@ fn read_entries<const WORDS: usize>(from: &mut Cursor<'_>, entries: &mut Vec<u8>
     Some(())
 }
 
-/// Encodes each abort as four numbers: its producer id and offset as differences from the previous abort, then the
-/// distances back to `first` and `oldest_other`, where 0 means `None`.
+/// Encodes each abort as its producer id and offset, as differences from the previous abort. Then come the distances
+/// back to the start of its transaction and of the oldest other open one, where 0 means `None`.
 fn put_aborts(aborts: &[ScannedAbort], out: &mut Vec<u8>) {
     let mut id = 0;
     let mut offset = 0;
     for abort in aborts {
         abort.producer_id.0.wrapping_sub(id).put(out);
         abort.offset.0.wrapping_sub(offset).put(out);
-        (id, offset) = (abort.producer_id.0, abort.offset.0);
-        for earlier in [abort.first, abort.oldest_other] {
+        id = abort.producer_id.0;
+        offset = abort.offset.0;
+        for earlier in [abort.first_offset, abort.oldest_other] {
             earlier.map_or(0, |earlier| offset.wrapping_sub(earlier.0)).put(out);
         }
     }
@@ -303,26 +311,26 @@ fn read_aborts(from: &mut Cursor<'_>) -> Option<Vec<ScannedAbort>> {
     let mut id = 0_i64;
     let mut offset = 0_i64;
     while !from.is_empty() && aborts.len() < ABORTS_PER_EVENT * MAX_EVENTS {
-        (id, offset) = (id.wrapping_add(i64::read(from)?), offset.wrapping_add(i64::read(from)?));
+        id = id.wrapping_add(i64::read(from)?);
+        offset = offset.wrapping_add(i64::read(from)?);
         let mut earlier = || match i64::read(from)? {
             ..0 => None,
             0 => Some(None),
             distance => Some(Some(Offset(offset.checked_sub(distance)?))),
         };
-        let first = earlier()?;
+        let first_offset = earlier()?;
         let oldest_other = earlier()?;
-        aborts.push(ScannedAbort { producer_id: ProducerId(id), offset: Offset(offset), first, oldest_other });
+        aborts.push(ScannedAbort { producer_id: ProducerId(id), offset: Offset(offset), first_offset, oldest_other });
     }
     from.is_empty().then_some(aborts)
 }
 
-/// A value in an increment.
 trait IncrementField: Sized {
     fn put(&self, out: &mut Vec<u8>);
     fn read(from: &mut Cursor<'_>) -> Option<Self>;
 }
 
-macro_rules! numbers {
+macro_rules! impl_for_numbers {
     ($($number:ty: $widen:expr),+) => {$(
         impl IncrementField for $number {
             fn put(&self, out: &mut Vec<u8>) {
@@ -337,13 +345,13 @@ macro_rules! numbers {
 }
 
 /// A count that does not fit becomes a number that cannot be read back.
-fn signed(count: impl TryInto<i64>) -> i64 {
+fn widen_count(count: impl TryInto<i64>) -> i64 {
     count.try_into().unwrap_or(-1)
 }
 
-numbers! { i16: i64::from, i32: i64::from, i64: std::convert::identity, u64: signed, usize: signed }
+impl_for_numbers! { i16: i64::from, i32: i64::from, i64: std::convert::identity, u64: widen_count, usize: widen_count }
 
-macro_rules! structs {
+macro_rules! impl_for_structs {
     ($($name:ident { $($field:tt),+ })+) => {$(
         impl IncrementField for $name {
             fn put(&self, out: &mut Vec<u8>) {
@@ -357,7 +365,7 @@ macro_rules! structs {
     )+};
 }
 
-structs! {
+impl_for_structs! {
     Offset { 0 }
     Timestamp { 0 }
     LeaderEpoch { 0 }
@@ -396,7 +404,7 @@ impl<A: IncrementField, B: IncrementField> IncrementField for (A, B) {
 
 impl<T: IncrementField> IncrementField for Option<T> {
     fn put(&self, out: &mut Vec<u8>) {
-        put_from(self.as_slice(), 0, out);
+        put_list_from(self.as_slice(), 0, out);
     }
 
     fn read(from: &mut Cursor<'_>) -> Option<Self> {
@@ -406,7 +414,7 @@ impl<T: IncrementField> IncrementField for Option<T> {
 
 impl<T: IncrementField> IncrementField for Vec<T> {
     fn put(&self, out: &mut Vec<u8>) {
-        put_from(self, 0, out);
+        put_list_from(self, 0, out);
     }
 
     fn read(from: &mut Cursor<'_>) -> Option<Self> {
@@ -415,8 +423,7 @@ impl<T: IncrementField> IncrementField for Vec<T> {
     }
 }
 
-/// Encodes the items from `start` on as a list.
-fn put_from<T: IncrementField>(items: &[T], start: usize, out: &mut Vec<u8>) {
+fn put_list_from<T: IncrementField>(items: &[T], start: usize, out: &mut Vec<u8>) {
     let items = items.get(start..).unwrap_or_default();
     items.len().put(out);
     for item in items {

@@ -1,16 +1,15 @@
-//! Where a segment whose offsets span more than 2^31 is split (`LocalLog.splitOverflowedSegment`).
+//! Finds where a segment whose offsets span more than 2^31 is split (`LocalLog.splitOverflowedSegment`).
 
-use super::header_walk::{HeaderWalk, WalkCursor, WalkHalt, last_offset};
+use super::header_walk::{HeaderWalk, WalkCursor, WalkHalt, last_offset, max_timestamp};
 use super::index_builder::{IndexBuilder, IndexError};
-use super::offset_search::base_of;
+use super::offset_search::read_base_offset;
 use super::parser::SegmentLimits;
 use crate::format::batch::Frame;
-use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::BatchHeader;
 use crate::terms::{KafkaVersion, Offset};
 
 /// Bytes that Kafka copies at once, unless a batch has more.
-const CHUNK: u64 = 1 << 20;
+const COPY_BUFFER_BYTES: u64 = 1 << 20;
 
 /// The unit that Kafka indexes when it appends to a piece of a split (`LogSegment.append`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -51,7 +50,6 @@ pub struct SegmentSplit {
     pub fatal: Option<String>,
 }
 
-/// The piece that is being built.
 #[derive(Debug)]
 struct OpenPiece {
     base_offset: Offset,
@@ -68,8 +66,8 @@ pub struct SplitWalk {
     limits: SegmentLimits,
     indexing: SplitIndexing,
     /// The size of Kafka's buffer: it grows with the largest batch that it had to hold.
-    buffer: u64,
-    open: Option<OpenPiece>,
+    buffer_len: u64,
+    piece: Option<OpenPiece>,
     split: SegmentSplit,
 }
 
@@ -77,7 +75,7 @@ impl SplitWalk {
     /// Returns a walk over a file of `len` bytes.
     pub fn new(len: u64, limits: SegmentLimits, indexing: SplitIndexing) -> Self {
         let cursor = WalkCursor::new(0, len);
-        Self { cursor, limits, indexing, buffer: CHUNK, open: None, split: SegmentSplit::default() }
+        Self { cursor, limits, indexing, buffer_len: COPY_BUFFER_BYTES, piece: None, split: SegmentSplit::default() }
     }
 
     /// Returns the pieces; call it once `feed` returned `Feed::Done`.
@@ -86,18 +84,18 @@ impl SplitWalk {
     }
 
     fn close_piece(&mut self) -> Result<(), WalkHalt> {
-        let Some(mut open) = self.open.take() else {
+        let Some(mut piece) = self.piece.take() else {
             return Ok(());
         };
         let end = self.cursor.position;
         if self.indexing == SplitIndexing::Chunk {
-            open.index_chunk().map_err(|error| full(&error, end))?;
+            piece.index_chunk().map_err(|error| fatal(&error, end))?;
         }
-        let (offset_index, time_index) = open.index.finish().map_err(|error| full(&error, end))?;
+        let (offset_index, time_index) = piece.index.finish().map_err(|error| fatal(&error, end))?;
         self.split.pieces.push(SplitPiece {
-            base_offset: open.base_offset,
-            start: open.start,
-            len: end - open.start,
+            base_offset: piece.base_offset,
+            start: piece.start,
+            len: end - piece.start,
             offset_index,
             time_index,
         });
@@ -117,7 +115,7 @@ impl OpenPiece {
     }
 }
 
-fn full(error: &IndexError, position: u64) -> WalkHalt {
+fn fatal(error: &IndexError, position: u64) -> WalkHalt {
     let cause = match error {
         IndexError::OffsetsGoBack => "offsets go backward at an index entry",
         IndexError::Full(cause) => cause,
@@ -136,53 +134,52 @@ impl HeaderWalk for SplitWalk {
 
     fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let last = last_offset(frame, header);
-        let timestamp = match header {
-            Some(header) => header.max_timestamp,
-            None => LegacyHeader::decode(rest).map(|header| header.timestamp).ok_or(WalkHalt::Want(frame.size))?,
-        };
-        if self.open.as_ref().is_some_and(|open| !open.fits(last)) {
+        let timestamp = max_timestamp(header, rest).ok_or(WalkHalt::NeedsBytes(frame.size))?;
+        if self.piece.as_ref().is_some_and(|piece| !piece.fits(last)) {
             self.close_piece()?;
         }
         let position = self.cursor.position;
-        if self.open.is_none() {
+        if self.piece.is_none() {
             // Kafka allocates a new buffer for each piece.
-            self.buffer = CHUNK;
-            let base_offset = base_of(frame, position, rest)?;
-            let open = OpenPiece {
+            self.buffer_len = COPY_BUFFER_BYTES;
+            let base_offset = read_base_offset(frame, position, rest)?;
+            let piece = OpenPiece {
                 base_offset,
                 start: position,
                 index: IndexBuilder::new(base_offset, self.limits),
                 chunk_start: position,
                 last_offset: last,
             };
-            if !open.fits(last) {
+            if !piece.fits(last) {
                 return Err(WalkHalt::Fatal(format!(
                     "the batch at byte {position} ends at offset {last}, out of range for a \
                      segment with base offset {base_offset}"
                 )));
             }
-            self.open = Some(open);
+            self.piece = Some(piece);
         }
-        let Some(open) = &mut self.open else {
-            return Ok(());
-        };
-        let chunk_len = position - open.chunk_start;
-        if chunk_len > 0 && chunk_len + frame.size >= self.buffer {
+        let Some(piece) = &mut self.piece else { return Ok(()) };
+        // A chunk is what Kafka copies at once. It ends before the batch that would fill the buffer.
+        let chunk_len = position - piece.chunk_start;
+        if chunk_len > 0 && chunk_len + frame.size >= self.buffer_len {
             if self.indexing == SplitIndexing::Chunk {
-                open.index_chunk().map_err(|error| full(&error, position))?;
+                piece.index_chunk().map_err(|error| fatal(&error, position))?;
             }
-            open.chunk_start = position;
+            piece.chunk_start = position;
         }
-        if position == open.chunk_start {
-            self.buffer = self.buffer.max(frame.size);
+        if position == piece.chunk_start {
+            self.buffer_len = self.buffer_len.max(frame.size);
         }
         match self.indexing {
             SplitIndexing::Batch => {
-                open.index.on_batch(position - open.start, last, timestamp).map_err(|error| full(&error, position))?;
+                piece
+                    .index
+                    .on_batch(position - piece.start, last, timestamp)
+                    .map_err(|error| fatal(&error, position))?;
             }
-            SplitIndexing::Chunk => open.index.on_timestamp(timestamp, last),
+            SplitIndexing::Chunk => piece.index.on_timestamp(timestamp, last),
         }
-        open.last_offset = last;
+        piece.last_offset = last;
         Ok(())
     }
 

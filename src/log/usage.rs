@@ -55,7 +55,6 @@ impl UsageKind {
         Self::Foreign,
     ];
 
-    /// Returns the kind of a dir in a log dir.
     pub(crate) fn of_dir(name: &DirName) -> Self {
         match name {
             name if name.is_cluster_metadata() => Self::Metadata,
@@ -146,7 +145,6 @@ impl UsageByKind {
         }
     }
 
-    /// Adds every category of `other`.
     pub(crate) fn merge(&mut self, other: &Self) {
         for (slot, usage) in self.0.iter_mut().zip(other.0) {
             slot.add(usage);

@@ -7,9 +7,7 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum ConfigUnit {
     Same,
-    /// Minutes, where the topic's key counts milliseconds.
     Minutes,
-    /// Hours, where the topic's key counts milliseconds.
     Hours,
 }
 
@@ -27,9 +25,9 @@ impl ConfigUnit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ConfigKey {
     /// The topic-level config key, such as `retention.ms`.
-    pub topic: &'static str,
+    pub topic_key: &'static str,
     /// The broker keys, in order of precedence.
-    pub broker: &'static [(&'static str, ConfigUnit)],
+    pub broker_keys: &'static [(&'static str, ConfigUnit)],
     /// Kafka's default, as a topic's value.
     pub default: &'static str,
 }
@@ -37,98 +35,71 @@ pub(crate) struct ConfigKey {
 use ConfigUnit::{Hours, Minutes, Same};
 
 impl ConfigKey {
+    const fn new(
+        topic_key: &'static str,
+        broker_keys: &'static [(&'static str, ConfigUnit)],
+        default: &'static str,
+    ) -> Self {
+        Self { topic_key, broker_keys, default }
+    }
+
     pub(crate) const INDEX_INTERVAL_BYTES: Self =
-        Self { topic: "index.interval.bytes", broker: &[("log.index.interval.bytes", Same)], default: "4096" };
+        Self::new("index.interval.bytes", &[("log.index.interval.bytes", Same)], "4096");
     pub(crate) const SEGMENT_INDEX_BYTES: Self =
-        Self { topic: "segment.index.bytes", broker: &[("log.index.size.max.bytes", Same)], default: "10485760" };
-    pub(crate) const SEGMENT_BYTES: Self =
-        Self { topic: "segment.bytes", broker: &[("log.segment.bytes", Same)], default: "1073741824" };
+        Self::new("segment.index.bytes", &[("log.index.size.max.bytes", Same)], "10485760");
+    pub(crate) const SEGMENT_BYTES: Self = Self::new("segment.bytes", &[("log.segment.bytes", Same)], "1073741824");
     /// `internal.segment.bytes` (Kafka 4.1 and later), which overrides `segment.bytes` if set.
-    pub(crate) const INTERNAL_SEGMENT_BYTES: Self = Self { topic: "internal.segment.bytes", broker: &[], default: "" };
-    pub(crate) const PREALLOCATE: Self =
-        Self { topic: "preallocate", broker: &[("log.preallocate", Same)], default: "false" };
+    pub(crate) const INTERNAL_SEGMENT_BYTES: Self = Self::new("internal.segment.bytes", &[], "");
+    pub(crate) const PREALLOCATE: Self = Self::new("preallocate", &[("log.preallocate", Same)], "false");
     pub(crate) const SEGMENT_MS: Self =
-        Self { topic: "segment.ms", broker: &[("log.roll.ms", Same), ("log.roll.hours", Hours)], default: "604800000" };
-    pub(crate) const SEGMENT_JITTER_MS: Self = Self {
-        topic: "segment.jitter.ms",
-        broker: &[("log.roll.jitter.ms", Same), ("log.roll.jitter.hours", Hours)],
-        default: "0",
-    };
-    pub(crate) const RETENTION_MS: Self = Self {
-        topic: "retention.ms",
-        broker: &[("log.retention.ms", Same), ("log.retention.minutes", Minutes), ("log.retention.hours", Hours)],
-        default: "604800000",
-    };
-    pub(crate) const RETENTION_BYTES: Self =
-        Self { topic: "retention.bytes", broker: &[("log.retention.bytes", Same)], default: "-1" };
+        Self::new("segment.ms", &[("log.roll.ms", Same), ("log.roll.hours", Hours)], "604800000");
+    pub(crate) const SEGMENT_JITTER_MS: Self =
+        Self::new("segment.jitter.ms", &[("log.roll.jitter.ms", Same), ("log.roll.jitter.hours", Hours)], "0");
+    pub(crate) const RETENTION_MS: Self = Self::new(
+        "retention.ms",
+        &[("log.retention.ms", Same), ("log.retention.minutes", Minutes), ("log.retention.hours", Hours)],
+        "604800000",
+    );
+    pub(crate) const RETENTION_BYTES: Self = Self::new("retention.bytes", &[("log.retention.bytes", Same)], "-1");
     pub(crate) const LOCAL_RETENTION_MS: Self =
-        Self { topic: "local.retention.ms", broker: &[("log.local.retention.ms", Same)], default: "-2" };
+        Self::new("local.retention.ms", &[("log.local.retention.ms", Same)], "-2");
     pub(crate) const LOCAL_RETENTION_BYTES: Self =
-        Self { topic: "local.retention.bytes", broker: &[("log.local.retention.bytes", Same)], default: "-2" };
+        Self::new("local.retention.bytes", &[("log.local.retention.bytes", Same)], "-2");
     pub(crate) const FILE_DELETE_DELAY_MS: Self =
-        Self { topic: "file.delete.delay.ms", broker: &[("log.segment.delete.delay.ms", Same)], default: "60000" };
-    pub(crate) const CLEANUP_POLICY: Self =
-        Self { topic: "cleanup.policy", broker: &[("log.cleanup.policy", Same)], default: "delete" };
+        Self::new("file.delete.delay.ms", &[("log.segment.delete.delay.ms", Same)], "60000");
+    pub(crate) const CLEANUP_POLICY: Self = Self::new("cleanup.policy", &[("log.cleanup.policy", Same)], "delete");
     pub(crate) const MIN_INSYNC_REPLICAS: Self =
-        Self { topic: "min.insync.replicas", broker: &[("min.insync.replicas", Same)], default: "1" };
-    pub(crate) const DELETE_RETENTION_MS: Self = Self {
-        topic: "delete.retention.ms",
-        broker: &[("log.cleaner.delete.retention.ms", Same)],
-        default: "86400000",
-    };
+        Self::new("min.insync.replicas", &[("min.insync.replicas", Same)], "1");
+    pub(crate) const DELETE_RETENTION_MS: Self =
+        Self::new("delete.retention.ms", &[("log.cleaner.delete.retention.ms", Same)], "86400000");
     pub(crate) const MIN_COMPACTION_LAG_MS: Self =
-        Self { topic: "min.compaction.lag.ms", broker: &[("log.cleaner.min.compaction.lag.ms", Same)], default: "0" };
-    pub(crate) const MAX_COMPACTION_LAG_MS: Self = Self {
-        topic: "max.compaction.lag.ms",
-        broker: &[("log.cleaner.max.compaction.lag.ms", Same)],
-        default: "9223372036854775807",
-    };
-    pub(crate) const MIN_CLEANABLE_DIRTY_RATIO: Self = Self {
-        topic: "min.cleanable.dirty.ratio",
-        broker: &[("log.cleaner.min.cleanable.ratio", Same)],
-        default: "0.5",
-    };
-    pub(crate) const REMOTE_STORAGE_ENABLE: Self =
-        Self { topic: "remote.storage.enable", broker: &[], default: "false" };
-    pub(crate) const REMOTE_LOG_COPY_DISABLE: Self =
-        Self { topic: "remote.log.copy.disable", broker: &[], default: "false" };
+        Self::new("min.compaction.lag.ms", &[("log.cleaner.min.compaction.lag.ms", Same)], "0");
+    pub(crate) const MAX_COMPACTION_LAG_MS: Self =
+        Self::new("max.compaction.lag.ms", &[("log.cleaner.max.compaction.lag.ms", Same)], "9223372036854775807");
+    pub(crate) const MIN_CLEANABLE_DIRTY_RATIO: Self =
+        Self::new("min.cleanable.dirty.ratio", &[("log.cleaner.min.cleanable.ratio", Same)], "0.5");
+    pub(crate) const REMOTE_STORAGE_ENABLE: Self = Self::new("remote.storage.enable", &[], "false");
+    pub(crate) const REMOTE_LOG_COPY_DISABLE: Self = Self::new("remote.log.copy.disable", &[], "false");
     /// The topic setting `max.message.bytes`. The default is 12 bytes more than 1 MiB.
     pub(crate) const MAX_MESSAGE_BYTES: Self =
-        Self { topic: "max.message.bytes", broker: &[("message.max.bytes", Same)], default: "1048588" };
-    /// Topic settings that krescue shows, but that do not decide what Kafka keeps. The default is empty if it differs between
-    /// releases since 3.7.
-    pub(crate) const OTHERS: &'static [Self] = &[
-        Self { topic: "compression.type", broker: &[("compression.type", Same)], default: "producer" },
-        Self {
-            topic: "flush.messages",
-            broker: &[("log.flush.interval.messages", Same)],
-            default: "9223372036854775807",
-        },
-        Self { topic: "flush.ms", broker: &[("log.flush.interval.ms", Same)], default: "9223372036854775807" },
+        Self::new("max.message.bytes", &[("message.max.bytes", Same)], "1048588");
+    /// Topic settings that krescue shows, but that do not decide what Kafka keeps. The default is empty if it differs
+    /// between releases since 3.7.
+    pub(crate) const DISPLAY_ONLY: &'static [Self] = &[
+        Self::new("compression.type", &[("compression.type", Same)], "producer"),
+        Self::new("flush.messages", &[("log.flush.interval.messages", Same)], "9223372036854775807"),
+        Self::new("flush.ms", &[("log.flush.interval.ms", Same)], "9223372036854775807"),
         Self::MAX_MESSAGE_BYTES,
-        Self {
-            topic: "message.timestamp.type",
-            broker: &[("log.message.timestamp.type", Same)],
-            default: "CreateTime",
-        },
-        Self {
-            topic: "message.timestamp.before.max.ms",
-            broker: &[("log.message.timestamp.before.max.ms", Same)],
-            default: "9223372036854775807",
-        },
-        Self {
-            topic: "message.timestamp.after.max.ms",
-            broker: &[("log.message.timestamp.after.max.ms", Same)],
-            default: "",
-        },
-        Self {
-            topic: "unclean.leader.election.enable",
-            broker: &[("unclean.leader.election.enable", Same)],
-            default: "false",
-        },
+        Self::new("message.timestamp.type", &[("log.message.timestamp.type", Same)], "CreateTime"),
+        Self::new(
+            "message.timestamp.before.max.ms",
+            &[("log.message.timestamp.before.max.ms", Same)],
+            "9223372036854775807",
+        ),
+        Self::new("message.timestamp.after.max.ms", &[("log.message.timestamp.after.max.ms", Same)], ""),
+        Self::new("unclean.leader.election.enable", &[("unclean.leader.election.enable", Same)], "false"),
     ];
-    /// The settings that krescue bases decisions on.
-    pub(crate) const ALL: [Self; 20] = [
+    pub(crate) const USED_FOR_DECISIONS: [Self; 20] = [
         Self::INDEX_INTERVAL_BYTES,
         Self::SEGMENT_INDEX_BYTES,
         Self::SEGMENT_BYTES,

@@ -17,8 +17,8 @@ use crate::metadata::image::MetadataImage;
 use crate::metadata::replay::{ReplayEvent, ReplayFault, ReplayTrace};
 use crate::terms::{LeaderEpoch, Offset, Uuid, limits};
 
-/// The maximum number of findings that are kept. The rest are only counted.
-const MAX_FINDINGS: usize = 100;
+/// The maximum number of anomalies that are kept. The rest are only counted.
+const MAX_ANOMALIES: usize = 100;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FoldError {
@@ -38,7 +38,7 @@ pub enum FoldError {
 
 /// An anomaly in a metadata log. The replay continues after it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FoldFinding {
+pub enum FoldAnomaly {
     Undecodable {
         offset: Offset,
         /// The decoding error, or `None` if the batch cannot be split into records.
@@ -54,10 +54,10 @@ pub enum FoldFinding {
         to: Offset,
     },
     /// A record changes a topic, partition or broker that does not exist.
-    Dangling { offset: Offset },
+    UnknownTarget { offset: Offset },
 }
 
-impl fmt::Display for FoldFinding {
+impl fmt::Display for FoldAnomaly {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Undecodable { offset, error } => {
@@ -77,7 +77,7 @@ impl fmt::Display for FoldFinding {
                 )
             }
             Self::Gap { from, to } => write!(f, "the records from offset {from} to {to} and their changes are missing"),
-            Self::Dangling { offset } => write!(
+            Self::UnknownTarget { offset } => write!(
                 f,
                 "the record at offset {offset} changes something that does not exist, so an \
                  earlier record is missing"
@@ -86,16 +86,22 @@ impl fmt::Display for FoldFinding {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum BatchOrigin {
+    Snapshot,
+    Log,
+}
+
 /// A replay in progress: the image so far, the records of any open transaction, and the anomalies that were found.
 #[derive(Debug, Clone, Default)]
 pub struct ImageFold {
     pub(super) image: MetadataImage,
-    limit: Option<Offset>,
+    high_watermark: Option<Offset>,
     /// Batches of an older epoch are skipped, because Kafka would truncate them in favor of the snapshot.
     snapshot_epoch: Option<LeaderEpoch>,
     transaction: Option<Vec<(Offset, MetadataRecord)>>,
-    pub(super) findings: Vec<FoldFinding>,
-    pub(super) findings_left_out: u64,
+    pub(super) anomalies: Vec<FoldAnomaly>,
+    pub(super) anomalies_left_out: u64,
     saw_footer: bool,
     /// The names, by id, of the topics that were deleted after the snapshot.
     pub(super) deleted_topics: BTreeMap<Uuid, String>,
@@ -110,19 +116,19 @@ impl ImageFold {
         Self::default()
     }
 
-    /// Returns a fold that leaves out records from `high_watermark` on.
+    /// Returns a fold that skips the batches that are not committed at `high_watermark`.
     pub(crate) fn up_to(high_watermark: Offset) -> Self {
-        Self { limit: Some(high_watermark), ..Self::default() }
+        Self { high_watermark: Some(high_watermark), ..Self::default() }
     }
 
     /// Returns a fold that also collects [`ReplayEvent`]s.
-    pub(super) fn traced() -> Self {
+    pub(super) fn with_trace() -> Self {
         Self { trace: Some(ReplayTrace::default()), ..Self::default() }
     }
 
     /// Returns the events since the last call, each with the offset of its record.
     pub(super) fn take_events(&mut self) -> Vec<(Offset, ReplayEvent)> {
-        self.trace.as_mut().map_or_default(ReplayTrace::take)
+        self.trace.as_mut().map_or_default(ReplayTrace::take_events)
     }
 
     pub(super) fn is_in_transaction(&self) -> bool {
@@ -130,14 +136,14 @@ impl ImageFold {
     }
 
     /// Folds a batch of the log as if it began at `base_offset`, whatever its leader epoch is.
-    pub(super) fn replay_batch(&mut self, batch: &Batch<'_>, base_offset: Offset) {
+    pub(super) fn apply_log_batch_at(&mut self, batch: &Batch<'_>, base_offset: Offset) {
         let header = BatchHeader { base_offset, ..*batch.header() };
-        self.append(&header, batch.payload());
+        self.append_log_batch(&header, batch.payload());
     }
 
     /// Folds a batch of a snapshot. All snapshot batches must come before any log batch.
-    pub fn snapshot_batch(&mut self, batch: &Batch<'_>) {
-        self.records(batch.header(), batch.payload(), true);
+    pub fn apply_snapshot_batch(&mut self, batch: &Batch<'_>) {
+        self.apply_batch(batch.header(), batch.payload(), BatchOrigin::Snapshot);
     }
 
     /// Ends the snapshot, whose file name gives `end_offset` and `epoch`.
@@ -152,23 +158,23 @@ impl ImageFold {
     }
 
     /// Folds a batch of the log. Pass batches in log order; those that the snapshot covers are skipped.
-    pub(crate) fn log_batch(&mut self, batch: &Batch<'_>) {
+    pub(crate) fn apply_log_batch(&mut self, batch: &Batch<'_>) {
         let header = batch.header();
         let expected = self.image.next_offset;
-        let is_older = Some(header.partition_leader_epoch) < self.snapshot_epoch;
-        let is_known = header.last_offset() < expected;
-        let is_beyond = self.limit.is_some_and(|limit| header.last_offset() >= limit);
-        if is_older || is_known || is_beyond {
+        let is_before_snapshot_epoch = Some(header.partition_leader_epoch) < self.snapshot_epoch;
+        let is_applied = header.last_offset() < expected;
+        let is_uncommitted = self.high_watermark.is_some_and(|high_watermark| header.last_offset() >= high_watermark);
+        if is_before_snapshot_epoch || is_applied || is_uncommitted {
             return;
         }
         if header.base_offset > expected {
-            self.found(FoldFinding::Gap { from: expected, to: header.base_offset });
+            self.report(FoldAnomaly::Gap { from: expected, to: header.base_offset });
         }
-        self.append(header, batch.payload());
+        self.append_log_batch(header, batch.payload());
     }
 
-    fn append(&mut self, header: &BatchHeader, payload: &[u8]) {
-        self.records(header, payload, false);
+    fn append_log_batch(&mut self, header: &BatchHeader, payload: &[u8]) {
+        self.apply_batch(header, payload, BatchOrigin::Log);
         self.image.next_offset = header.next_offset();
         self.image.epoch = header.partition_leader_epoch;
         self.image.timestamp = self.image.timestamp.max(header.max_timestamp);
@@ -179,34 +185,34 @@ impl ImageFold {
     }
 
     /// Returns the image, without the records of an unfinished transaction.
-    pub fn finish(self) -> MetadataImage {
+    pub fn into_image(self) -> MetadataImage {
         self.image
     }
 
     /// Applies the records of one batch. A log batch may overlap the snapshot, whose records are not applied twice.
-    fn records(&mut self, header: &BatchHeader, payload: &[u8], is_snapshot: bool) {
+    fn apply_batch(&mut self, header: &BatchHeader, payload: &[u8], origin: BatchOrigin) {
         let Ok(plain) = plain_records(header, payload, limits::METADATA_BATCH.len()) else {
-            return self.undecodable(header);
+            return self.report_undecodable(header);
         };
         for record in Records::new(header, &plain) {
             match record {
-                Err(_) => return self.undecodable(header),
-                Ok(record) if header.attributes.is_control() => self.control(&record, is_snapshot),
-                Ok(record) if !is_snapshot && record.offset < self.image.next_offset => {}
-                Ok(record) => self.record(&record),
+                Err(_) => return self.report_undecodable(header),
+                Ok(record) if header.attributes.is_control() => self.apply_control_record(&record, origin),
+                Ok(record) if origin == BatchOrigin::Log && record.offset < self.image.next_offset => {}
+                Ok(record) => self.apply_data_record(&record),
             }
         }
     }
 
-    fn undecodable(&mut self, header: &BatchHeader) {
-        self.found(FoldFinding::Undecodable { offset: header.base_offset, error: None });
+    fn report_undecodable(&mut self, header: &BatchHeader) {
+        self.report(FoldAnomaly::Undecodable { offset: header.base_offset, error: None });
     }
 
-    fn control(&mut self, record: &Record<'_>, is_snapshot: bool) {
+    fn apply_control_record(&mut self, record: &Record<'_>, origin: BatchOrigin) {
         let kind = record.key.and_then(|key| ControlType::decode_key(key).ok());
         let value = record.value.unwrap_or_default();
         if let Some(trace) = &mut self.trace {
-            trace.control(record.offset, kind, value);
+            trace.note_control_record(record.offset, kind, value);
         }
         match kind {
             Some(ControlType::KRaftVoters) => match decode_voters(value) {
@@ -214,9 +220,9 @@ impl ImageFold {
                     self.image.voters = voters.iter().map(|voter| voter.id).collect();
                     self.voters = Some(voters);
                 }
-                Err(error) => self.found(FoldFinding::Undecodable { offset: record.offset, error: Some(error) }),
+                Err(error) => self.report(FoldAnomaly::Undecodable { offset: record.offset, error: Some(error) }),
             },
-            _ if !is_snapshot => {}
+            _ if origin == BatchOrigin::Log => {}
             Some(ControlType::SnapshotHeader) => {
                 if let Ok(header) = decode_snapshot_header(value) {
                     self.image.timestamp = header.last_contained_log_timestamp;
@@ -227,7 +233,8 @@ impl ImageFold {
         }
     }
 
-    fn record(&mut self, record: &Record<'_>) {
+    /// Decodes a record, and applies it or holds it back until the open transaction ends.
+    fn apply_data_record(&mut self, record: &Record<'_>) {
         let offset = record.offset;
         let decoded = match &mut self.trace {
             Some(trace) => trace.decode(record, self.transaction.is_some()),
@@ -235,27 +242,27 @@ impl ImageFold {
         };
         let decoded = match decoded {
             Ok(decoded) => decoded,
-            Err(error) => return self.found(FoldFinding::Undecodable { offset, error: Some(error) }),
+            Err(error) => return self.report(FoldAnomaly::Undecodable { offset, error: Some(error) }),
         };
         if let MetadataRecord::RegisterBroker(broker) = &decoded {
-            self.image.highest_levels.0.insert(broker.broker_id, broker.highest_level);
+            self.image.highest_metadata_versions.0.insert(broker.broker_id, broker.highest_level);
         }
         match (decoded, &mut self.transaction) {
             (MetadataRecord::BeginTransaction, _) => self.transaction = Some(vec![]),
             (MetadataRecord::AbortTransaction, _) => self.transaction = None,
             (MetadataRecord::EndTransaction, transaction) => {
                 for (offset, record) in transaction.take().unwrap_or_default() {
-                    self.apply(offset, record);
+                    self.apply_to_image(offset, record);
                 }
             }
             (record, Some(transaction)) => transaction.push((offset, record)),
-            (record, None) => self.apply(offset, record),
+            (record, None) => self.apply_to_image(offset, record),
         }
     }
 
-    fn apply(&mut self, offset: Offset, record: MetadataRecord) {
+    fn apply_to_image(&mut self, offset: Offset, record: MetadataRecord) {
         if let Some(trace) = &mut self.trace {
-            trace.before_apply(offset, &record, &self.image);
+            trace.check_before_apply(offset, &record, &self.image);
         }
         if let MetadataRecord::RemoveTopic { topic_id } = &record
             && let Some(name) = self.image.topic_name(*topic_id)
@@ -264,23 +271,25 @@ impl ImageFold {
         }
         if let MetadataRecord::Other(kind) = record {
             if kind.is_unknown() {
-                self.found(FoldFinding::UnknownRecord { offset, kind });
+                self.report(FoldAnomaly::UnknownRecord { offset, kind });
             }
         } else if !self.image.apply(record) {
-            self.found(FoldFinding::Dangling { offset });
+            self.report(FoldAnomaly::UnknownTarget { offset });
         }
     }
 
-    fn found(&mut self, finding: FoldFinding) {
-        match (&mut self.trace, &finding) {
-            (Some(trace), FoldFinding::Undecodable { offset, .. }) => trace.fault(*offset, ReplayFault::Malformed),
-            (Some(trace), FoldFinding::Dangling { offset }) => trace.fault(*offset, ReplayFault::UnknownTarget),
+    fn report(&mut self, anomaly: FoldAnomaly) {
+        match (&mut self.trace, &anomaly) {
+            (Some(trace), FoldAnomaly::Undecodable { offset, .. }) => trace.note_fault(*offset, ReplayFault::Malformed),
+            (Some(trace), FoldAnomaly::UnknownTarget { offset }) => {
+                trace.note_fault(*offset, ReplayFault::UnknownTarget);
+            }
             _ => {}
         }
-        if self.findings.len() < MAX_FINDINGS {
-            self.findings.push(finding);
+        if self.anomalies.len() < MAX_ANOMALIES {
+            self.anomalies.push(anomaly);
         } else {
-            self.findings_left_out += 1;
+            self.anomalies_left_out += 1;
         }
     }
 }

@@ -16,7 +16,6 @@ use crate::terms::{IsrExits, LeaderEpoch, Offset, Timestamp, TopicPartition, Uui
 /// The start of the id that stands in for a topic without one. Kafka's ids have their UUID version in byte 6.
 const STAND_IN_ID_PREFIX: [u8; 8] = *b"no id\0\0\0";
 
-/// The cluster at one offset of its metadata log.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetadataImage {
     /// The first offset that is not in the image.
@@ -29,9 +28,10 @@ pub struct MetadataImage {
     pub voters: Vec<i32>,
     /// The followers that have left an ISR since the last snapshot.
     pub(crate) isr_exits: IsrExits,
-    deleted_names: DeletedNames,
+    /// The topic names that were deleted since the last snapshot, each with the time at which it was last used again.
+    deleted_names: Uncompared<BTreeMap<String, Option<Timestamp>>>,
     /// The highest `metadata.version` with which each broker has last registered.
-    pub(super) highest_levels: Uncompared<BTreeMap<i32, Option<i16>>>,
+    pub(super) highest_metadata_versions: Uncompared<BTreeMap<i32, Option<i16>>>,
     /// Each topic with its name. A hash map by id, because every partition record looks up its topic.
     topics: HashMap<Uuid, (String, TopicImage)>,
     topic_ids: BTreeMap<String, Uuid>,
@@ -40,9 +40,6 @@ pub struct MetadataImage {
     features: BTreeMap<String, i16>,
     quotas: BTreeMap<QuotaEntity, BTreeMap<String, f64>>,
 }
-
-/// The topic names that were deleted since the last snapshot, each with the time at which it was last used again.
-type DeletedNames = Uncompared<BTreeMap<String, Option<Timestamp>>>;
 
 /// A part of the image that depends on the records that were read, and not only on the state.
 #[derive(Debug, Clone, Default)]
@@ -74,7 +71,6 @@ pub struct PartitionImage {
     /// The brokers that hold it, the preferred leader first.
     pub replicas: BrokerIds,
     pub isr: BrokerIds,
-    /// The leader; `None` while there is none.
     pub leader: Option<i32>,
     pub leader_epoch: LeaderEpoch,
     /// A counter that increases with each change to the partition.
@@ -90,8 +86,8 @@ pub struct PartitionImage {
 impl PartitionImage {
     /// Returns the brokers from which the controller elects a leader without an unclean election being enabled.
     ///
-    /// With eligible leader replicas (KIP-966) the ISR becomes empty when its last member stops. The controller then elects
-    /// from the ELR, and if that is empty too, it waits for the last known leader.
+    /// With eligible leader replicas (KIP-966) the ISR becomes empty when its last member stops. The controller then
+    /// elects from the ELR, and if that is empty too, it waits for the last known leader.
     pub(crate) fn leader_candidates(&self) -> &[i32] {
         let lists = [&self.isr, &self.elr, &self.last_known_elr];
         let first = lists.into_iter().find(|list| !list.is_empty());
@@ -118,7 +114,7 @@ pub struct Partitions(Vec<(i32, PartitionImage)>);
 
 impl Partitions {
     pub fn get(&self, number: i32) -> Option<&PartitionImage> {
-        Some(&self.0.get(self.find(number).ok()?)?.1)
+        Some(&self.0.get(self.index_of(number).ok()?)?.1)
     }
 
     /// Returns the partitions with their numbers, in ascending order.
@@ -132,20 +128,20 @@ impl Partitions {
     }
 
     fn get_mut(&mut self, number: i32) -> Option<&mut PartitionImage> {
-        let at = self.find(number).ok()?;
+        let at = self.index_of(number).ok()?;
         Some(&mut self.0.get_mut(at)?.1)
     }
 
     #[inline]
     fn insert(&mut self, number: i32, partition: PartitionImage) {
-        match self.find(number) {
+        match self.index_of(number) {
             Ok(at) => drop(self.0.splice(at..=at, [(number, partition)])),
             Err(at) => self.0.insert(at, (number, partition)),
         }
     }
 
     /// Returns the index of partition `number`, or `Err` with the index at which to insert it.
-    fn find(&self, number: i32) -> Result<usize, usize> {
+    fn index_of(&self, number: i32) -> Result<usize, usize> {
         if self.0.last().is_none_or(|(last, _)| *last < number) {
             return Err(self.0.len());
         }
@@ -174,13 +170,13 @@ impl Default for MetadataImage {
             timestamp: Timestamp::NONE,
             voters: Vec::new(),
             isr_exits: IsrExits::default(),
-            deleted_names: DeletedNames::default(),
+            deleted_names: Uncompared::default(),
             topics: HashMap::default(),
             topic_ids: BTreeMap::new(),
             configs: BTreeMap::new(),
             brokers: BTreeMap::new(),
             features: BTreeMap::new(),
-            highest_levels: Uncompared::default(),
+            highest_metadata_versions: Uncompared::default(),
             quotas: BTreeMap::new(),
         }
     }
@@ -219,7 +215,8 @@ impl MetadataImage {
         let id = self.topic_ids.get(&partition.topic);
         let topic = id.and_then(|id| self.topics.get_mut(id));
         if let Some(state) = topic.and_then(|(_, topic)| topic.partitions.get_mut(partition.partition)) {
-            (state.leader, state.isr) = (Some(leader), isr.into());
+            state.leader = Some(leader);
+            state.isr = isr.into();
         }
     }
 
@@ -227,18 +224,18 @@ impl MetadataImage {
         self.configs(ResourceType::Topic, name)
     }
 
-    /// Returns the dynamic configs of broker `id`, key to value; `None` for those of all brokers.
+    /// Returns the dynamic configs of broker `id`. With `None`, it returns the defaults of all brokers.
     pub fn broker_configs(&self, id: Option<i32>) -> impl Iterator<Item = (&str, &str)> {
-        self.configs(ResourceType::Broker, &broker_resource(id))
+        self.configs(ResourceType::Broker, &broker_resource_name(id))
     }
 
     pub fn topic_config(&self, name: &str, key: &str) -> Option<&str> {
         self.config(ResourceType::Topic, name, key)
     }
 
-    /// Returns the dynamic config `key` of broker `id`; `None` for that of all brokers.
+    /// Returns the dynamic config `key` of broker `id`. With `None`, it returns the default of all brokers.
     pub fn broker_config(&self, id: Option<i32>, key: &str) -> Option<&str> {
-        self.config(ResourceType::Broker, &broker_resource(id), key)
+        self.config(ResourceType::Broker, &broker_resource_name(id), key)
     }
 
     pub fn brokers(&self) -> impl ExactSizeIterator<Item = (i32, &BrokerImage)> {
@@ -250,19 +247,18 @@ impl MetadataImage {
     }
 
     /// Returns the level of a feature; `metadata.version` is one.
-    pub fn feature(&self, name: &str) -> Option<i16> {
+    pub fn feature_level(&self, name: &str) -> Option<i16> {
         self.features.get(name).copied()
     }
 
-    pub(crate) fn highest_level_of(&self, broker: i32) -> Option<i16> {
-        *self.highest_levels.0.get(&broker)?
+    pub(crate) fn highest_metadata_version_of(&self, broker: i32) -> Option<i16> {
+        *self.highest_metadata_versions.0.get(&broker)?
     }
 
     pub(crate) fn features(&self) -> impl ExactSizeIterator<Item = (&str, i16)> {
         self.features.iter().map(|(name, level)| (name.as_str(), *level))
     }
 
-    /// Returns the quotas by their entity, key to value.
     pub fn quotas(&self) -> impl ExactSizeIterator<Item = (&QuotaEntity, &BTreeMap<String, f64>)> {
         self.quotas.iter()
     }
@@ -290,9 +286,9 @@ impl MetadataImage {
                 let topic = TopicImage { topic_id, partitions: Partitions::default() };
                 self.topics.insert(topic_id, (name, topic));
             }
-            MetadataRecord::RemoveTopic { topic_id } => return self.remove_topic(topic_id),
+            MetadataRecord::RemoveTopic { topic_id } => return self.apply_remove_topic(topic_id),
             MetadataRecord::Partition(record) => return self.apply_partition(record),
-            MetadataRecord::PartitionChange(record) => return self.apply_change(record).is_some(),
+            MetadataRecord::PartitionChange(record) => return self.apply_partition_change(record).is_some(),
             MetadataRecord::Config(record) => {
                 let resource = (record.resource_type, record.resource_name);
                 set_or_remove(&mut self.configs, resource, record.key, record.value);
@@ -303,7 +299,7 @@ impl MetadataImage {
             MetadataRecord::FeatureLevel { name, level } => {
                 self.features.insert(name, level);
             }
-            MetadataRecord::RegisterBroker(record) => self.register(record),
+            MetadataRecord::RegisterBroker(record) => self.apply_registration(record),
             MetadataRecord::UnregisterBroker { broker_id } => return self.brokers.remove(&broker_id).is_some(),
             MetadataRecord::FenceBroker { broker_id, fenced } => {
                 let Some(broker) = self.brokers.get_mut(&broker_id) else { return false };
@@ -322,7 +318,7 @@ impl MetadataImage {
         true
     }
 
-    fn remove_topic(&mut self, id: Uuid) -> bool {
+    fn apply_remove_topic(&mut self, id: Uuid) -> bool {
         let Some((name, _)) = self.topics.remove(&id) else {
             return false;
         };
@@ -332,12 +328,13 @@ impl MetadataImage {
         true
     }
 
-    fn clear_elr(&mut self, topic: &str) -> bool {
-        let mut found = topic.is_empty();
-        for (name, of) in self.topics.values_mut() {
-            if topic.is_empty() || name == topic {
+    /// Clears the eligible leader replicas of `topic_name`, or of all topics if it is empty.
+    fn clear_elr(&mut self, topic_name: &str) -> bool {
+        let mut found = topic_name.is_empty();
+        for (name, topic) in self.topics.values_mut() {
+            if topic_name.is_empty() || name == topic_name {
                 found = true;
-                for (_, partition) in &mut of.partitions.0 {
+                for (_, partition) in &mut topic.partitions.0 {
                     partition.elr.clear();
                     partition.last_known_elr.clear();
                 }
@@ -353,7 +350,7 @@ impl MetadataImage {
         let partition = PartitionImage {
             replicas: record.replicas,
             isr: record.isr,
-            leader: some_broker(record.leader),
+            leader: leader_id(record.leader),
             leader_epoch: record.leader_epoch,
             partition_epoch: record.partition_epoch,
             directories: record.directories,
@@ -364,7 +361,7 @@ impl MetadataImage {
         true
     }
 
-    fn apply_change(&mut self, record: PartitionChangeRecord) -> Option<()> {
+    fn apply_partition_change(&mut self, record: PartitionChangeRecord) -> Option<()> {
         let (name, topic) = self.topics.get_mut(&record.topic_id)?;
         let partition = topic.partitions.get_mut(record.partition)?;
         partition.partition_epoch = partition.partition_epoch.wrapping_add(1);
@@ -377,7 +374,7 @@ impl MetadataImage {
             partition.isr = isr;
         }
         if let Some(leader) = record.leader {
-            partition.leader = some_broker(leader);
+            partition.leader = leader_id(leader);
             partition.leader_epoch = LeaderEpoch(partition.leader_epoch.0.wrapping_add(1));
             // With a new leader, each follower outside the ISR has a new chance to join it. Note the time.
             for follower in partition.replicas.iter().filter(|broker| !partition.isr.contains(broker)) {
@@ -399,7 +396,7 @@ impl MetadataImage {
         Some(())
     }
 
-    fn register(&mut self, record: RegisterBroker) {
+    fn apply_registration(&mut self, record: RegisterBroker) {
         let broker = BrokerImage {
             broker_epoch: record.broker_epoch,
             incarnation_id: record.incarnation_id,
@@ -409,8 +406,8 @@ impl MetadataImage {
             endpoints: record.endpoints,
         };
         // Forget a broker's ISR exits only if its process is new. The same process may register again.
-        let before = self.brokers.insert(record.broker_id, broker);
-        if before.is_some_and(|old| old.incarnation_id != record.incarnation_id) {
+        let previous = self.brokers.insert(record.broker_id, broker);
+        if previous.is_some_and(|old| old.incarnation_id != record.incarnation_id) {
             self.isr_exits.forget(record.broker_id);
         }
     }
@@ -432,14 +429,14 @@ impl MetadataImage {
     }
 
     /// Returns the image of `znodes`, which were read at `at`. It has no offset, no features and no directory ids.
-    pub(crate) fn of_znodes(znodes: &Znodes, at: Timestamp) -> Self {
+    pub(crate) fn from_znodes(znodes: &Znodes, at: Timestamp) -> Self {
         let mut image = Self::default();
         for ((name, topic), number) in znodes.topics.iter().zip(0_u128..) {
             let stand_in = (u128::from(u64::from_be_bytes(STAND_IN_ID_PREFIX)) << 64) | number;
             let id = topic.assignment.topic_id;
             let topic_id = id.unwrap_or(Uuid(stand_in.to_be_bytes()));
             image.apply(MetadataRecord::Topic { name: name.clone(), topic_id });
-            image.apply_znode(ResourceType::Topic, name, &topic.config);
+            image.apply_config_znode(ResourceType::Topic, name, &topic.config);
             for (partition, replicas) in &topic.assignment.partitions {
                 let state = topic.states.get(partition);
                 image.apply(MetadataRecord::Partition(PartitionRecord {
@@ -457,7 +454,7 @@ impl MetadataImage {
             }
         }
         for (id, config) in &znodes.broker_configs {
-            image.apply_znode(ResourceType::Broker, &broker_resource(*id), config);
+            image.apply_config_znode(ResourceType::Broker, &broker_resource_name(*id), config);
         }
         for (id, broker) in &znodes.brokers {
             let endpoints = broker.endpoints.iter();
@@ -476,7 +473,7 @@ impl MetadataImage {
         image
     }
 
-    fn apply_znode(&mut self, resource_type: ResourceType, name: &str, config: &ConfigZnode) {
+    fn apply_config_znode(&mut self, resource_type: ResourceType, name: &str, config: &ConfigZnode) {
         for (key, value) in &config.config {
             self.apply(MetadataRecord::Config(ConfigRecord {
                 resource_type,
@@ -500,11 +497,11 @@ fn set_or_remove<O: Ord, V>(owners: &mut BTreeMap<O, BTreeMap<String, V>>, owner
     }
 }
 
-fn some_broker(id: i32) -> Option<i32> {
+fn leader_id(id: i32) -> Option<i32> {
     (id >= 0).then_some(id)
 }
 
-fn broker_resource(id: Option<i32>) -> String {
+fn broker_resource_name(id: Option<i32>) -> String {
     id.map_or_default(|id| id.to_string())
 }
 
@@ -514,6 +511,7 @@ fn parse_endpoint(text: &str, broker: &RegistrationZnode) -> Option<EndPoint> {
     let mapped = broker.listener_security_protocol_map.get(name);
     let protocol = mapped.map_or(name, String::as_str);
     let port = port.parse().ok()?;
+    // Find Kafka's id of the protocol by trying all four.
     let mut candidates = (0..4).map(|security_protocol| EndPoint {
         name: name.to_owned(),
         host: host.trim_matches(['[', ']']).to_owned(),

@@ -22,7 +22,6 @@ pub enum ConfigSource {
     Broker,
     AllBrokers,
     Static,
-    /// Kafka's default: no level sets the value.
     Default,
     /// A hypothetical value from a what-if calculation.
     WhatIf,
@@ -51,14 +50,11 @@ pub struct LogConfigValue<T> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum CleanupPolicy {
-    /// Kafka deletes old segments.
     Delete,
-    /// Kafka removes old values of each key.
     Compact,
-    /// Kafka compacts the log and deletes old segments.
     CompactDelete,
     /// Kafka deletes nothing: the policy is empty (4.2 and later).
-    Nothing,
+    KeepAll,
 }
 
 impl CleanupPolicy {
@@ -88,16 +84,14 @@ pub struct ConfigLevels<'a> {
     pub image: Option<&'a MetadataImage>,
     pub broker_id: Option<i32>,
     /// The topic overrides that the operator supplied. They take precedence over those in the metadata.
-    pub named: Option<&'a BTreeMap<String, String>>,
-    /// `server.properties`, key to value.
+    pub operator_overrides: Option<&'a BTreeMap<String, String>>,
     pub server_properties: &'a BTreeMap<String, String>,
 }
 
 impl Default for ConfigLevels<'_> {
-    /// No level sets a value, so Kafka's defaults apply.
     fn default() -> Self {
         static EMPTY: BTreeMap<String, String> = BTreeMap::new();
-        Self { reported: None, image: None, broker_id: None, named: None, server_properties: &EMPTY }
+        Self { reported: None, image: None, broker_id: None, operator_overrides: None, server_properties: &EMPTY }
     }
 }
 
@@ -111,7 +105,8 @@ pub struct InvalidConfig {
 
 /// Returns the lowest valid `segment.bytes`. A setting that is `None` has Kafka's default.
 ///
-/// Kafka refuses an append that is larger than a segment: a producer's batch, or all that a follower has fetched at once.
+/// Kafka refuses an append that is larger than a segment: a producer's batch, or all that a follower has fetched at
+/// once.
 pub(crate) fn min_segment_bytes(max_message_bytes: Option<u64>, replica_fetch_max_bytes: Option<u64>) -> u64 {
     max_message_bytes.unwrap_or(DEFAULT_MIN_SEGMENT_BYTES).max(replica_fetch_max_bytes.unwrap_or(1 << 20))
 }
@@ -120,13 +115,10 @@ pub(crate) fn min_segment_bytes(max_message_bytes: Option<u64>, replica_fetch_ma
 pub struct LogConfig {
     /// Bytes of data between two entries of an index.
     pub index_interval_bytes: LogConfigValue<i32>,
-    /// The maximum size of an index, in bytes.
     pub segment_index_bytes: LogConfigValue<i32>,
-    /// The maximum size of a segment, in bytes.
     pub segment_bytes: LogConfigValue<i32>,
     /// The lowest `segment.bytes` with which the log still takes every append.
     pub min_segment_bytes: u64,
-    /// Whether new segments are created at their full size.
     pub preallocate: LogConfigValue<bool>,
     /// The time after a segment's first record at which Kafka rolls it, in ms.
     pub segment_ms: LogConfigValue<i64>,
@@ -145,9 +137,7 @@ pub struct LogConfig {
     pub cleanup_policy: LogConfigValue<CleanupPolicy>,
     /// The number of replicas that must be in sync for a write with `acks=all`.
     pub min_insync_replicas: LogConfigValue<i32>,
-    /// How long a tombstone is kept, in ms.
     pub delete_retention_ms: LogConfigValue<i64>,
-    /// The minimum age of a record before compaction, in ms.
     pub min_compaction_lag_ms: LogConfigValue<i64>,
     /// The maximum time for which a record stays ineligible for compaction, in ms.
     pub max_compaction_lag_ms: LogConfigValue<i64>,
@@ -161,78 +151,78 @@ pub struct LogConfig {
 
 impl LogConfig {
     pub fn resolve(topic: &str, levels: &ConfigLevels<'_>) -> Result<Self, InvalidConfig> {
-        let at = Lookup { topic, levels };
-        let segment_bytes = match at.topic_override(ConfigKey::INTERNAL_SEGMENT_BYTES) {
-            Some(found) => found.parse(int(1))?,
-            None => at.get(ConfigKey::SEGMENT_BYTES, int(14))?,
+        let lookup = Lookup { topic, levels };
+        let segment_bytes = match lookup.topic_override(ConfigKey::INTERNAL_SEGMENT_BYTES) {
+            Some(found) => found.parse(int_at_least(1))?,
+            None => lookup.get(ConfigKey::SEGMENT_BYTES, int_at_least(14))?,
         };
         Ok(Self {
-            index_interval_bytes: at.get(ConfigKey::INDEX_INTERVAL_BYTES, int(0))?,
-            segment_index_bytes: at.get(ConfigKey::SEGMENT_INDEX_BYTES, int(4))?,
+            index_interval_bytes: lookup.get(ConfigKey::INDEX_INTERVAL_BYTES, int_at_least(0))?,
+            segment_index_bytes: lookup.get(ConfigKey::SEGMENT_INDEX_BYTES, int_at_least(4))?,
             segment_bytes,
             min_segment_bytes: min_segment_bytes(
-                at.find(ConfigKey::MAX_MESSAGE_BYTES).text.trim().parse().ok(),
+                lookup.find(ConfigKey::MAX_MESSAGE_BYTES).text.trim().parse().ok(),
                 levels.server_properties.get(REPLICA_FETCH_MAX_BYTES).and_then(|text| text.trim().parse().ok()),
             ),
-            preallocate: at.get(ConfigKey::PREALLOCATE, boolean)?,
-            segment_ms: at.get(ConfigKey::SEGMENT_MS, long(1))?,
-            segment_jitter_ms: at.get(ConfigKey::SEGMENT_JITTER_MS, long(0))?,
-            retention_ms: at.get(ConfigKey::RETENTION_MS, retention_ms)?,
-            retention_bytes: at.get(ConfigKey::RETENTION_BYTES, long(i64::MIN))?,
-            local_retention_ms: at.get(ConfigKey::LOCAL_RETENTION_MS, long(-2))?,
-            local_retention_bytes: at.get(ConfigKey::LOCAL_RETENTION_BYTES, long(-2))?,
-            file_delete_delay_ms: at.get(ConfigKey::FILE_DELETE_DELAY_MS, long(0))?,
-            cleanup_policy: at.get(ConfigKey::CLEANUP_POLICY, policy)?,
-            min_insync_replicas: at.get(ConfigKey::MIN_INSYNC_REPLICAS, int(1))?,
-            delete_retention_ms: at.get(ConfigKey::DELETE_RETENTION_MS, long(0))?,
-            min_compaction_lag_ms: at.get(ConfigKey::MIN_COMPACTION_LAG_MS, long(0))?,
-            max_compaction_lag_ms: at.get(ConfigKey::MAX_COMPACTION_LAG_MS, long(1))?,
-            min_cleanable_dirty_ratio: at.get(ConfigKey::MIN_CLEANABLE_DIRTY_RATIO, ratio)?,
-            remote_storage_enable: at.get(ConfigKey::REMOTE_STORAGE_ENABLE, boolean)?,
-            remote_log_copy_disable: at.get(ConfigKey::REMOTE_LOG_COPY_DISABLE, boolean)?,
+            preallocate: lookup.get(ConfigKey::PREALLOCATE, parse_bool)?,
+            segment_ms: lookup.get(ConfigKey::SEGMENT_MS, long_at_least(1))?,
+            segment_jitter_ms: lookup.get(ConfigKey::SEGMENT_JITTER_MS, long_at_least(0))?,
+            retention_ms: lookup.get(ConfigKey::RETENTION_MS, parse_retention_ms)?,
+            retention_bytes: lookup.get(ConfigKey::RETENTION_BYTES, long_at_least(i64::MIN))?,
+            local_retention_ms: lookup.get(ConfigKey::LOCAL_RETENTION_MS, long_at_least(-2))?,
+            local_retention_bytes: lookup.get(ConfigKey::LOCAL_RETENTION_BYTES, long_at_least(-2))?,
+            file_delete_delay_ms: lookup.get(ConfigKey::FILE_DELETE_DELAY_MS, long_at_least(0))?,
+            cleanup_policy: lookup.get(ConfigKey::CLEANUP_POLICY, parse_policy)?,
+            min_insync_replicas: lookup.get(ConfigKey::MIN_INSYNC_REPLICAS, int_at_least(1))?,
+            delete_retention_ms: lookup.get(ConfigKey::DELETE_RETENTION_MS, long_at_least(0))?,
+            min_compaction_lag_ms: lookup.get(ConfigKey::MIN_COMPACTION_LAG_MS, long_at_least(0))?,
+            max_compaction_lag_ms: lookup.get(ConfigKey::MAX_COMPACTION_LAG_MS, long_at_least(1))?,
+            min_cleanable_dirty_ratio: lookup.get(ConfigKey::MIN_CLEANABLE_DIRTY_RATIO, parse_ratio)?,
+            remote_storage_enable: lookup.get(ConfigKey::REMOTE_STORAGE_ENABLE, parse_bool)?,
+            remote_log_copy_disable: lookup.get(ConfigKey::REMOTE_LOG_COPY_DISABLE, parse_bool)?,
         })
     }
 }
 
 impl Default for LogConfig {
-    /// Returns Kafka's own defaults.
     fn default() -> Self {
         Self {
-            index_interval_bytes: built_in(ConfigKey::INDEX_INTERVAL_BYTES, 4096),
-            segment_index_bytes: built_in(ConfigKey::SEGMENT_INDEX_BYTES, 10 << 20),
-            segment_bytes: built_in(ConfigKey::SEGMENT_BYTES, 1 << 30),
+            index_interval_bytes: kafka_default(ConfigKey::INDEX_INTERVAL_BYTES, 4096),
+            segment_index_bytes: kafka_default(ConfigKey::SEGMENT_INDEX_BYTES, 10 << 20),
+            segment_bytes: kafka_default(ConfigKey::SEGMENT_BYTES, 1 << 30),
             min_segment_bytes: DEFAULT_MIN_SEGMENT_BYTES,
-            preallocate: built_in(ConfigKey::PREALLOCATE, false),
-            segment_ms: built_in(ConfigKey::SEGMENT_MS, 604_800_000),
-            segment_jitter_ms: built_in(ConfigKey::SEGMENT_JITTER_MS, 0),
-            retention_ms: built_in(ConfigKey::RETENTION_MS, 604_800_000),
-            retention_bytes: built_in(ConfigKey::RETENTION_BYTES, -1),
-            local_retention_ms: built_in(ConfigKey::LOCAL_RETENTION_MS, -2),
-            local_retention_bytes: built_in(ConfigKey::LOCAL_RETENTION_BYTES, -2),
-            file_delete_delay_ms: built_in(ConfigKey::FILE_DELETE_DELAY_MS, 60_000),
-            cleanup_policy: built_in(ConfigKey::CLEANUP_POLICY, CleanupPolicy::Delete),
-            min_insync_replicas: built_in(ConfigKey::MIN_INSYNC_REPLICAS, 1),
-            delete_retention_ms: built_in(ConfigKey::DELETE_RETENTION_MS, 86_400_000),
-            min_compaction_lag_ms: built_in(ConfigKey::MIN_COMPACTION_LAG_MS, 0),
-            max_compaction_lag_ms: built_in(ConfigKey::MAX_COMPACTION_LAG_MS, i64::MAX),
-            min_cleanable_dirty_ratio: built_in(ConfigKey::MIN_CLEANABLE_DIRTY_RATIO, 0.5),
-            remote_storage_enable: built_in(ConfigKey::REMOTE_STORAGE_ENABLE, false),
-            remote_log_copy_disable: built_in(ConfigKey::REMOTE_LOG_COPY_DISABLE, false),
+            preallocate: kafka_default(ConfigKey::PREALLOCATE, false),
+            segment_ms: kafka_default(ConfigKey::SEGMENT_MS, 604_800_000),
+            segment_jitter_ms: kafka_default(ConfigKey::SEGMENT_JITTER_MS, 0),
+            retention_ms: kafka_default(ConfigKey::RETENTION_MS, 604_800_000),
+            retention_bytes: kafka_default(ConfigKey::RETENTION_BYTES, -1),
+            local_retention_ms: kafka_default(ConfigKey::LOCAL_RETENTION_MS, -2),
+            local_retention_bytes: kafka_default(ConfigKey::LOCAL_RETENTION_BYTES, -2),
+            file_delete_delay_ms: kafka_default(ConfigKey::FILE_DELETE_DELAY_MS, 60_000),
+            cleanup_policy: kafka_default(ConfigKey::CLEANUP_POLICY, CleanupPolicy::Delete),
+            min_insync_replicas: kafka_default(ConfigKey::MIN_INSYNC_REPLICAS, 1),
+            delete_retention_ms: kafka_default(ConfigKey::DELETE_RETENTION_MS, 86_400_000),
+            min_compaction_lag_ms: kafka_default(ConfigKey::MIN_COMPACTION_LAG_MS, 0),
+            max_compaction_lag_ms: kafka_default(ConfigKey::MAX_COMPACTION_LAG_MS, i64::MAX),
+            min_cleanable_dirty_ratio: kafka_default(ConfigKey::MIN_CLEANABLE_DIRTY_RATIO, 0.5),
+            remote_storage_enable: kafka_default(ConfigKey::REMOTE_STORAGE_ENABLE, false),
+            remote_log_copy_disable: kafka_default(ConfigKey::REMOTE_LOG_COPY_DISABLE, false),
         }
     }
 }
 
-fn built_in<T>(key: ConfigKey, value: T) -> LogConfigValue<T> {
-    LogConfigValue { value, source: ConfigSource::Default, key: key.topic }
+fn kafka_default<T>(key: ConfigKey, value: T) -> LogConfigValue<T> {
+    LogConfigValue { value, source: ConfigSource::Default, key: key.topic_key }
 }
 
+/// Finds the settings of one topic in the config levels.
 struct Lookup<'a> {
     topic: &'a str,
     levels: &'a ConfigLevels<'a>,
 }
 
 /// An unparsed value with its unit and origin.
-struct Found<'a> {
+struct RawSetting<'a> {
     text: &'a str,
     unit: ConfigUnit,
     source: ConfigSource,
@@ -249,41 +239,38 @@ impl<'a> Lookup<'a> {
     }
 
     /// Looks `key` up in order of precedence. What the running broker has reported wins over all files.
-    fn find(&self, key: ConfigKey) -> Found<'a> {
-        if let Some(reported) = self.levels.reported.and_then(|reported| reported.get(key.topic)) {
-            return Found::of_topic_key(key, &reported.value, reported.source);
+    fn find(&self, key: ConfigKey) -> RawSetting<'a> {
+        if let Some(reported) = self.levels.reported.and_then(|reported| reported.get(key.topic_key)) {
+            return RawSetting::of_topic_key(key, &reported.value, reported.source);
         }
-        self.topic_override(key).or_else(|| broker_values(key, *self.levels).next()).unwrap_or(Found::of_topic_key(
-            key,
-            key.default,
-            ConfigSource::Default,
-        ))
+        let configured = self.topic_override(key).or_else(|| broker_values(key, *self.levels).next());
+        configured.unwrap_or(RawSetting::of_topic_key(key, key.default, ConfigSource::Default))
     }
 
-    fn topic_override(&self, key: ConfigKey) -> Option<Found<'a>> {
-        let named = self.levels.named.and_then(|named| named.get(key.topic));
-        let in_image = || self.levels.image?.topic_config(self.topic, key.topic);
-        Some(Found::of_topic_key(key, named.map(String::as_str).or_else(in_image)?, ConfigSource::Topic))
+    fn topic_override(&self, key: ConfigKey) -> Option<RawSetting<'a>> {
+        let from_operator = self.levels.operator_overrides.and_then(|overrides| overrides.get(key.topic_key));
+        let in_image = || self.levels.image?.topic_config(self.topic, key.topic_key);
+        Some(RawSetting::of_topic_key(key, from_operator.map(String::as_str).or_else(in_image)?, ConfigSource::Topic))
     }
 }
 
 /// Returns the values that the broker's levels give to a setting, in order of precedence.
-fn broker_values(key: ConfigKey, levels: ConfigLevels<'_>) -> impl Iterator<Item = Found<'_>> {
+fn broker_values(key: ConfigKey, levels: ConfigLevels<'_>) -> impl Iterator<Item = RawSetting<'_>> {
     let dynamic = |broker_id, source| {
-        let (key, unit) = *key.broker.first()?;
-        Some(Found { text: levels.image?.broker_config(broker_id, key)?, unit, source, key })
+        let (key, unit) = *key.broker_keys.first()?;
+        Some(RawSetting { text: levels.image?.broker_config(broker_id, key)?, unit, source, key })
     };
-    let own = levels.broker_id.and_then(|id| dynamic(Some(id), ConfigSource::Broker));
-    let of_all = dynamic(None, ConfigSource::AllBrokers);
-    let in_file = key.broker.iter().filter_map(move |&(key, unit)| {
-        Some(Found { text: levels.server_properties.get(key)?, unit, source: ConfigSource::Static, key })
+    let this_broker = levels.broker_id.and_then(|id| dynamic(Some(id), ConfigSource::Broker));
+    let all_brokers = dynamic(None, ConfigSource::AllBrokers);
+    let in_file = key.broker_keys.iter().filter_map(move |&(key, unit)| {
+        Some(RawSetting { text: levels.server_properties.get(key)?, unit, source: ConfigSource::Static, key })
     });
-    own.into_iter().chain(of_all).chain(in_file)
+    this_broker.into_iter().chain(all_brokers).chain(in_file)
 }
 
-impl<'a> Found<'a> {
+impl<'a> RawSetting<'a> {
     fn of_topic_key(key: ConfigKey, text: &'a str, source: ConfigSource) -> Self {
-        Self { text, unit: ConfigUnit::Same, source, key: key.topic }
+        Self { text, unit: ConfigUnit::Same, source, key: key.topic_key }
     }
 
     fn parse<T>(
@@ -297,23 +284,23 @@ impl<'a> Found<'a> {
     }
 }
 
-fn int(at_least: i32) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i32> {
+fn int_at_least(min: i32) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i32> {
     move |text, _, _| {
         let value: i32 = text.parse().ok()?;
-        (value >= at_least).then_some(value)
+        (value >= min).then_some(value)
     }
 }
 
-fn long(at_least: i64) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i64> {
+fn long_at_least(min: i64) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i64> {
     move |text, unit, _| {
         let value = text.parse::<i64>().ok()?.checked_mul(unit.factor())?;
-        (value >= at_least).then_some(value)
+        (value >= min).then_some(value)
     }
 }
 
-/// Parses a retention time. A topic's value must be at least −1. Any negative broker value means −1.
-fn retention_ms(text: &str, unit: ConfigUnit, source: ConfigSource) -> Option<i64> {
-    let value = long(i64::MIN)(text, unit, source)?;
+/// A topic's value must be at least −1. A broker's must not be 0, and any negative one means −1.
+fn parse_retention_ms(text: &str, unit: ConfigUnit, source: ConfigSource) -> Option<i64> {
+    let value = long_at_least(i64::MIN)(text, unit, source)?;
     match source {
         ConfigSource::Topic => (value >= -1).then_some(value),
         _ if value == 0 => None,
@@ -321,20 +308,19 @@ fn retention_ms(text: &str, unit: ConfigUnit, source: ConfigSource) -> Option<i6
     }
 }
 
-fn boolean(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<bool> {
+fn parse_bool(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<bool> {
     text.to_ascii_lowercase().parse().ok()
 }
 
-fn ratio(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<f64> {
+fn parse_ratio(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<f64> {
     let value = text.parse().ok()?;
     (0.0..=1.0).contains(&value).then_some(value)
 }
 
-fn policy(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<CleanupPolicy> {
+fn parse_policy(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<CleanupPolicy> {
     let words: Vec<String> =
         text.split(',').map(|word| word.trim().to_ascii_lowercase()).filter(|word| !word.is_empty()).collect();
-    let known = |word: &String| matches!(word.as_str(), "compact" | "delete");
-    if !words.iter().all(known) {
+    if !words.iter().all(|word| matches!(word.as_str(), "compact" | "delete")) {
         return None;
     }
     let has = |wanted: &str| words.iter().any(|word| word == wanted);
@@ -342,40 +328,40 @@ fn policy(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<CleanupPolicy> {
         (true, true) => CleanupPolicy::CompactDelete,
         (true, false) => CleanupPolicy::Compact,
         (false, true) => CleanupPolicy::Delete,
-        (false, false) => CleanupPolicy::Nothing,
+        (false, false) => CleanupPolicy::KeepAll,
     })
 }
 
-/// The value of a setting on one config level.
+/// A value as text, with the level and the key that set it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LeveledValue {
+pub struct SourcedValue {
     /// The value in the topic key's unit: milliseconds even if the broker key uses hours.
     pub value: String,
     pub source: ConfigSource,
     pub key: String,
 }
 
-/// A setting of a topic's logs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EffectiveSetting {
     /// The topic-level config key, such as `retention.ms`.
     pub name: String,
-    pub in_force: LeveledValue,
+    pub effective: SourcedValue,
     /// The overridden values in order of precedence. Kafka's default is last.
-    pub behind: Vec<LeveledValue>,
+    pub overridden: Vec<SourcedValue>,
 }
 
 /// The settings of all topics: the shared broker levels, each topic's overrides, and the values that the running broker
 /// reported.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SettingsTable {
-    base: Vec<EffectiveSetting>,
+    broker_settings: Vec<EffectiveSetting>,
     overrides: BTreeMap<String, BTreeMap<String, String>>,
     reported: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
 }
 
 impl SettingsTable {
-    /// Collects the broker-level settings from `levels`, ignoring its per-topic fields `named` and `reported`.
+    /// Collects the broker-level settings from `levels`, ignoring its per-topic fields `operator_overrides` and
+    /// `reported`.
     ///
     /// `overrides` holds each topic's own values. `reported` holds the effective values that the running broker
     /// reported for each topic.
@@ -384,43 +370,43 @@ impl SettingsTable {
         overrides: BTreeMap<String, BTreeMap<String, String>>,
         reported: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
     ) -> Self {
-        let base = ConfigKey::ALL.iter().chain(ConfigKey::OTHERS);
-        Self { base: base.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported }
+        let keys = ConfigKey::USED_FOR_DECISIONS.iter().chain(ConfigKey::DISPLAY_ONLY);
+        Self { broker_settings: keys.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported }
     }
 
     /// Removes the broker's levels whose values are unknown, and the settings that such a level decides.
     pub(crate) fn without_levels(mut self, is_unknown: impl Fn(ConfigSource) -> bool) -> Self {
-        self.base.retain_mut(|setting| {
-            setting.behind.retain(|overridden| !is_unknown(overridden.source));
-            !is_unknown(setting.in_force.source)
+        self.broker_settings.retain_mut(|setting| {
+            setting.overridden.retain(|overridden| !is_unknown(overridden.source));
+            !is_unknown(setting.effective.source)
         });
         self
     }
 
     /// Checks whether the broker sets the timestamps of a topic's records.
     pub(crate) fn uses_broker_time(&self, topic: &str) -> bool {
-        let mut settings = self.of(topic).into_iter();
-        settings.any(|setting| setting.name == "message.timestamp.type" && setting.in_force.value == "LogAppendTime")
+        let mut settings = self.topic_settings(topic).into_iter();
+        settings.any(|setting| setting.name == "message.timestamp.type" && setting.effective.value == "LogAppendTime")
     }
 
     /// Returns the settings of a topic, sorted by source (topic overrides first) and then by name. Overrides of keys
     /// that krescue does not know are included.
-    pub fn of(&self, topic: &str) -> Vec<EffectiveSetting> {
-        let mut settings = self.base.clone();
+    pub fn topic_settings(&self, topic: &str) -> Vec<EffectiveSetting> {
+        let mut settings = self.broker_settings.clone();
         for (key, value) in self.overrides.get(topic).into_iter().flatten() {
-            let in_force = LeveledValue { value: value.clone(), source: ConfigSource::Topic, key: key.clone() };
+            let effective = SourcedValue { value: value.clone(), source: ConfigSource::Topic, key: key.clone() };
             match settings.iter_mut().find(|setting| setting.name == *key) {
                 Some(setting) => {
-                    let before = std::mem::replace(&mut setting.in_force, in_force);
-                    setting.behind.insert(0, before);
+                    let overridden = std::mem::replace(&mut setting.effective, effective);
+                    setting.overridden.insert(0, overridden);
                 }
-                None => settings.push(EffectiveSetting { name: key.clone(), in_force, behind: Vec::new() }),
+                None => settings.push(EffectiveSetting { name: key.clone(), effective, overridden: Vec::new() }),
             }
         }
         for (key, reported) in self.reported.get(topic).into_iter().flatten() {
             apply_reported(&mut settings, key, reported);
         }
-        settings.order_by(|a, b| (a.in_force.source, &a.name).cmp(&(b.in_force.source, &b.name)));
+        settings.order_by(|a, b| (a.effective.source, &a.name).cmp(&(b.effective.source, &b.name)));
         settings
     }
 }
@@ -428,34 +414,33 @@ impl SettingsTable {
 /// Makes the value that the broker reported the effective one. Values from files on the same or a higher-precedence
 /// level are outdated, so they are dropped.
 fn apply_reported(settings: &mut Vec<EffectiveSetting>, key: &str, reported: &ReportedConfig) {
-    let in_force = LeveledValue { value: reported.value.clone(), source: reported.source, key: key.to_owned() };
+    let effective = SourcedValue { value: reported.value.clone(), source: reported.source, key: key.to_owned() };
     let Some(setting) = settings.iter_mut().find(|setting| setting.name == *key) else {
-        settings.push(EffectiveSetting { name: key.to_owned(), in_force, behind: Vec::new() });
+        settings.push(EffectiveSetting { name: key.to_owned(), effective, overridden: Vec::new() });
         return;
     };
-    let is_same = |of: &LeveledValue| (&of.value, of.source) == (&reported.value, reported.source);
-    if is_same(&setting.in_force) {
+    if setting.effective.value == reported.value && setting.effective.source == reported.source {
         // Keep the entry from the files, because it has the key's name on that level.
         return;
     }
-    let before = std::mem::replace(&mut setting.in_force, in_force);
-    setting.behind.insert(0, before);
-    setting.behind.retain(|of| of.source > reported.source);
+    let overridden = std::mem::replace(&mut setting.effective, effective);
+    setting.overridden.insert(0, overridden);
+    setting.overridden.retain(|value| value.source > reported.source);
 }
 
 /// Resolves a setting on the broker levels. Returns `None` if no level sets it and it has no default.
 fn broker_setting(key: ConfigKey, levels: &ConfigLevels<'_>) -> Option<EffectiveSetting> {
-    let default = (!key.default.is_empty()).then(|| Found::of_topic_key(key, key.default, ConfigSource::Default));
-    let mut values = broker_values(key, *levels).chain(default).map(|found| LeveledValue {
-        value: in_unit(found.text, found.unit),
+    let default = (!key.default.is_empty()).then(|| RawSetting::of_topic_key(key, key.default, ConfigSource::Default));
+    let mut values = broker_values(key, *levels).chain(default).map(|found| SourcedValue {
+        value: to_topic_unit(found.text, found.unit),
         source: found.source,
         key: found.key.to_owned(),
     });
-    Some(EffectiveSetting { name: key.topic.to_owned(), in_force: values.next()?, behind: values.collect() })
+    Some(EffectiveSetting { name: key.topic_key.to_owned(), effective: values.next()?, overridden: values.collect() })
 }
 
 /// Converts a value to the topic key's unit. Text that is not a number is only trimmed.
-fn in_unit(text: &str, unit: ConfigUnit) -> String {
+fn to_topic_unit(text: &str, unit: ConfigUnit) -> String {
     let text = text.trim();
     let factor = unit.factor();
     if factor == 1 {
@@ -571,7 +556,7 @@ mod tests {
             ("delete", CleanupPolicy::Delete),
             ("Compact", CleanupPolicy::Compact),
             ("delete, compact", CleanupPolicy::CompactDelete),
-            ("", CleanupPolicy::Nothing),
+            ("", CleanupPolicy::KeepAll),
         ] {
             let configs = [(TOPIC, "t", "cleanup.policy", text)];
             let found = resolve(&image(&configs), &[]).unwrap();
@@ -592,15 +577,15 @@ mod tests {
         let own = [("retention.ms", "9"), ("no.such.key", "x")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         let overrides = BTreeMap::from([("t".to_owned(), own.into())]);
         let table = SettingsTable::new(&levels, overrides, BTreeMap::new());
-        let settings = table.of("t");
+        let settings = table.topic_settings("t");
         let of = |name: &str| {
             let mut found = settings.iter().filter(|setting| setting.name == name);
             found.next().unwrap()
         };
-        let words = |value: &LeveledValue| format!("{} {} {}", value.value, value.source, value.key);
+        let words = |value: &SourcedValue| format!("{} {} {}", value.value, value.source, value.key);
         let retention = of("retention.ms");
-        assert_eq!(words(&retention.in_force), "9 topic retention.ms");
-        let behind: Vec<String> = retention.behind.iter().map(words).collect();
+        assert_eq!(words(&retention.effective), "9 topic retention.ms");
+        let behind: Vec<String> = retention.overridden.iter().map(words).collect();
         assert_eq!(
             behind,
             [
@@ -610,16 +595,16 @@ mod tests {
             ]
         );
         assert_eq!(
-            words(&of("message.timestamp.type").in_force),
+            words(&of("message.timestamp.type").effective),
             "LogAppendTime server.properties log.message.timestamp.type"
         );
         // Topic overrides come first, including unknown keys.
         assert_eq!(settings[0].name, "no.such.key");
         assert_eq!(settings[1].name, "retention.ms");
         assert!(!settings.iter().any(|of| of.name == "internal.segment.bytes"));
-        let other = table.of("u");
+        let other = table.topic_settings("u");
         let retention = other.iter().find(|of| of.name == "retention.ms").unwrap();
-        assert_eq!(retention.in_force.source, ConfigSource::Static);
+        assert_eq!(retention.effective.source, ConfigSource::Static);
     }
 
     #[test]
@@ -640,10 +625,10 @@ mod tests {
             (key.to_owned(), ReportedConfig { value, source })
         });
         let told = BTreeMap::from([("t".to_owned(), told.into())]);
-        let settings = SettingsTable::new(&levels, overrides, told).of("t");
+        let settings = SettingsTable::new(&levels, overrides, told).topic_settings("t");
         let of = |name: &str| {
             let setting = settings.iter().find(|of| of.name == name).unwrap();
-            let values = std::iter::once(&setting.in_force).chain(&setting.behind);
+            let values = std::iter::once(&setting.effective).chain(&setting.overridden);
             let words = values.map(|of| format!("{} {}", of.value, of.source));
             words.collect::<Vec<_>>().join(", ")
         };

@@ -1,6 +1,6 @@
 //! Reads the files of `__cluster_metadata-0` in replay order and *folds* (replays) them into a metadata image.
 //!
-//! [`FollowedDir`] follows a growing directory, and reads only the new batches.
+//! [`IncrementalFold`] follows a growing directory, and reads only the new batches.
 
 use std::collections::BTreeMap;
 
@@ -8,36 +8,39 @@ use crate::format::batch::{FrameEnd, frame};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::metadata_record::Voter;
 use crate::format::record_batch::{Batch, UncheckedBatch};
-use crate::metadata::fold::{FoldError, FoldFinding, ImageFold};
+use crate::metadata::fold::{FoldAnomaly, FoldError, ImageFold};
 use crate::metadata::image::MetadataImage;
-use crate::metadata::inspection::read_from;
+use crate::metadata::inspection::read_in_memory;
 use crate::terms::{Offset, Uuid, limits};
 
-pub(super) const WINDOW: usize = 4 << 20;
+/// The number of bytes that one read requests, unless a batch is larger.
+pub(super) const READ_WINDOW_BYTES: usize = 4 << 20;
 
-/// The result of replaying `__cluster_metadata-0`.
+/// The cluster's metadata as one node's files have it, with the problems that the replay met.
 #[derive(Debug, Clone, PartialEq)]
-pub struct FoldedDir {
-    /// The metadata after the last replayed record.
+pub struct FoldedMetadata {
     pub image: MetadataImage,
     /// The file name of the snapshot that the replay started from.
     pub snapshot: Option<String>,
     /// The topics that were deleted after the snapshot, by id. Their directories may still exist.
     pub deleted_topics: BTreeMap<Uuid, String>,
     /// The first 100 anomalies.
-    pub findings: Vec<FoldFinding>,
-    /// The number of further anomalies.
-    pub findings_left_out: u64,
+    pub anomalies: Vec<FoldAnomaly>,
+    pub anomalies_left_out: u64,
     /// The voters of a dynamic quorum, or `None` for a static one.
     pub voters: Option<Vec<Voter>>,
     /// The damaged or incomplete snapshots that were skipped, and the segment at which the replay stopped.
-    pub given_up: Vec<(String, FoldError)>,
+    pub damaged_files: Vec<(String, FoldError)>,
 }
 
-impl FoldedDir {
-    pub(super) fn of(fold: ImageFold, snapshot: Option<String>, given_up: Vec<(String, FoldError)>) -> Self {
-        let ImageFold { image, deleted_topics, findings, findings_left_out, voters, .. } = fold;
-        Self { image, snapshot, deleted_topics, findings, findings_left_out, voters, given_up }
+impl FoldedMetadata {
+    pub(super) fn from_fold(
+        fold: ImageFold,
+        snapshot: Option<String>,
+        damaged_files: Vec<(String, FoldError)>,
+    ) -> Self {
+        let ImageFold { image, deleted_topics, anomalies, anomalies_left_out, voters, .. } = fold;
+        Self { image, snapshot, deleted_topics, anomalies, anomalies_left_out, voters, damaged_files }
     }
 }
 
@@ -45,19 +48,19 @@ impl FoldedDir {
 ///
 /// `read` returns the bytes of a file from a position, as many as requested unless the file ends. Records at or after
 /// `high_watermark` are skipped. Returns `None` if there is neither a complete snapshot nor a segment.
-pub fn fold_dir<E>(
+pub fn fold_metadata_dir<E>(
     names: &[String],
     high_watermark: Option<Offset>,
     read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
-) -> Result<Option<FoldedDir>, E> {
-    let whole = fold_files(names, high_watermark, read)?;
-    Ok(whole.map(|whole| FoldedDir::of(whole.fold, whole.snapshot, whole.given_up)))
+) -> Result<Option<FoldedMetadata>, E> {
+    let folded = fold_files(names, high_watermark, read)?;
+    Ok(folded.map(|folded| FoldedMetadata::from_fold(folded.fold, folded.snapshot, folded.damaged_files)))
 }
 
-/// Works like [`fold_dir`], for the names and the bytes of the files.
-pub(crate) fn fold_in_memory(files: &[(String, Vec<u8>)], high_watermark: Option<Offset>) -> Option<FoldedDir> {
+pub(crate) fn fold_in_memory(files: &[(String, Vec<u8>)], high_watermark: Option<Offset>) -> Option<FoldedMetadata> {
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
-    let Ok(folded) = fold_dir(&names, high_watermark, |name, position, count| read_from(files, name, position, count));
+    let Ok(folded) =
+        fold_metadata_dir(&names, high_watermark, |name, position, count| read_in_memory(files, name, position, count));
     folded
 }
 
@@ -65,7 +68,7 @@ pub(crate) fn fold_in_memory(files: &[(String, Vec<u8>)], high_watermark: Option
 struct FoldedFiles {
     fold: ImageFold,
     snapshot: Option<String>,
-    given_up: Vec<(String, FoldError)>,
+    damaged_files: Vec<(String, FoldError)>,
     /// The last segment and the position after its last complete batch.
     end: Option<(String, u64)>,
 }
@@ -90,17 +93,17 @@ fn fold_files<E>(
     let new_fold = || high_watermark.map_or_else(ImageFold::new, ImageFold::up_to);
     let mut fold = new_fold();
     let mut snapshot = None;
-    let mut given_up = vec![];
+    let mut damaged_files = vec![];
     for (end_offset, epoch, name) in snapshots {
         let read = |position, count| read(name, position, count);
-        let walked = for_each_batch(0, read, |batch| fold.snapshot_batch(batch))?;
+        let walked = for_each_batch(0, read, |batch| fold.apply_snapshot_batch(batch))?;
         match walked {
             Ok(_) if fold.end_snapshot(end_offset, epoch) => {
                 snapshot = Some(name.clone());
                 break;
             }
-            Ok(_) => given_up.push((name.clone(), FoldError::NoFooter)),
-            Err(error) => given_up.push((name.clone(), error)),
+            Ok(_) => damaged_files.push((name.clone(), FoldError::NoFooter)),
+            Err(error) => damaged_files.push((name.clone(), error)),
         }
         fold = new_fold();
     }
@@ -110,101 +113,102 @@ fn fold_files<E>(
     let mut end = None;
     for (index, &(_, name)) in segments.iter().enumerate() {
         let next = segments.get(index + 1);
-        if next.is_some_and(|(next_base, _)| *next_base <= fold.image().next_offset) {
+        let is_in_snapshot = next.is_some_and(|(next_base, _)| *next_base <= fold.image().next_offset);
+        if is_in_snapshot {
             continue;
         }
         let read = |position, count| read(name, position, count);
-        match for_each_batch(0, read, |batch| fold.log_batch(batch))? {
+        match for_each_batch(0, read, |batch| fold.apply_log_batch(batch))? {
             Ok(position) => end = Some((name.clone(), position)),
             Err(error) => {
-                given_up.push((name.clone(), error));
+                damaged_files.push((name.clone(), error));
                 break;
             }
         }
     }
-    Ok(Some(FoldedFiles { fold, snapshot, given_up, end }))
+    Ok(Some(FoldedFiles { fold, snapshot, damaged_files, end }))
 }
 
-/// Calls `f` for each batch from position `start` and returns the end of the last one. A torn tail is not an error.
+/// Calls `visit` for each batch from position `start` and returns the end of the last one. The outer error is that of
+/// `read`, and the inner one is a corrupt batch. A torn tail is not an error.
 pub(super) fn for_each_batch<E>(
     start: u64,
     mut read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
-    mut f: impl FnMut(&Batch<'_>),
+    mut visit: impl FnMut(&Batch<'_>),
 ) -> Result<Result<u64, FoldError>, E> {
     let mut position = start;
-    let mut window = WINDOW;
+    let mut window = READ_WINDOW_BYTES;
     loop {
         let bytes = read(position, window)?;
-        let is_last = bytes.len() < window;
-        match walk(&bytes, position, &mut f) {
+        let is_end_of_file = bytes.len() < window;
+        match visit_window(&bytes, position, &mut visit) {
             Err(error) => return Ok(Err(error)),
-            Ok(walked) if is_last => return Ok(Ok(position + walked.consumed as u64)),
-            Ok(Walked { consumed: 0, needed }) if needed > limits::METADATA_BATCH.len() => {
+            Ok(progress) if is_end_of_file => return Ok(Ok(position + progress.consumed as u64)),
+            Ok(WindowProgress { consumed: 0, needed }) if needed > limits::METADATA_BATCH.len() => {
                 return Ok(Err(FoldError::Corrupt { position }));
             }
-            Ok(Walked { consumed: 0, needed }) => window = needed.max(WINDOW),
-            Ok(Walked { consumed, .. }) => {
+            Ok(WindowProgress { consumed: 0, needed }) => window = needed.max(READ_WINDOW_BYTES),
+            Ok(WindowProgress { consumed, .. }) => {
                 position += consumed as u64;
-                window = WINDOW;
+                window = READ_WINDOW_BYTES;
             }
         }
     }
 }
 
-struct Walked {
+struct WindowProgress {
     consumed: usize,
     /// The size of the incomplete batch that follows, in bytes.
     needed: usize,
 }
 
-/// Calls `f` for each complete batch in `bytes`, which begin with a batch at file position `start`.
-fn walk(bytes: &[u8], start: u64, f: &mut impl FnMut(&Batch<'_>)) -> Result<Walked, FoldError> {
+/// Calls `visit` for each complete batch in `bytes`, which begin with a batch at file position `start`.
+fn visit_window(bytes: &[u8], start: u64, visit: &mut impl FnMut(&Batch<'_>)) -> Result<WindowProgress, FoldError> {
     let mut rest = bytes;
     loop {
         let consumed = bytes.len() - rest.len();
         let position = start + consumed as u64;
         let corrupt = FoldError::Corrupt { position };
         let needed = match frame(rest, u64::MAX) {
-            Err(FrameEnd::EndOfLog) => WINDOW,
+            Err(FrameEnd::EndOfLog) => READ_WINDOW_BYTES,
             Err(FrameEnd::TooSmall { size }) => return Err(FoldError::TooSmall { position, size }),
             Ok(frame) if frame.is_legacy() => return Err(corrupt),
             Ok(frame) => usize::try_from(frame.size).unwrap_or(usize::MAX),
         };
         if needed > rest.len() {
-            return Ok(Walked { consumed, needed });
+            return Ok(WindowProgress { consumed, needed });
         }
         let (batch, tail) = UncheckedBatch::split_first(rest).map_err(|_| corrupt.clone())?;
-        f(&batch.check_crc().map_err(|_| corrupt)?);
+        visit(&batch.check_crc().map_err(|_| corrupt)?);
         rest = tail;
     }
 }
 
 /// The replay state of a metadata log that is read incrementally.
 #[derive(Debug, Default)]
-pub struct FollowedDir {
+pub struct IncrementalFold {
     fold: Option<ImageFold>,
     /// The segment and the position where the next batch begins.
     end: Option<(String, u64)>,
 }
 
-impl FollowedDir {
+impl IncrementalFold {
     /// Folds the batches appended since the last call and returns the image.
     ///
     /// The first call reads the whole log. So does a call that cannot continue at the previous position. `names` and
-    /// `read` are as for [`fold_dir`].
+    /// `read` are as for [`fold_metadata_dir`].
     ///
     /// A log that was truncated and has grown again looks like one that only grew. A caller that sees a file shrink
-    /// must start with a new `FollowedDir`.
+    /// must start with a new `IncrementalFold`.
     pub fn advance<E>(
         &mut self,
         names: &[String],
         mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
     ) -> Result<Option<&MetadataImage>, E> {
         if !self.read_appended(names, &mut read)? {
-            let whole = fold_files(names, None, read)?;
-            (self.fold, self.end) = match whole {
-                Some(whole) => (Some(whole.fold), whole.end),
-                None => (None, None),
+            *self = match fold_files(names, None, read)? {
+                Some(folded) => Self { fold: Some(folded.fold), end: folded.end },
+                None => Self::default(),
             };
         }
         Ok(self.fold.as_ref().map(ImageFold::image))
@@ -234,7 +238,7 @@ impl FollowedDir {
                 *position = 0;
             }
             let read = |position, count| read(name, position, count);
-            match for_each_batch(*position, read, |batch| fold.log_batch(batch))? {
+            match for_each_batch(*position, read, |batch| fold.apply_log_batch(batch))? {
                 Ok(end) => *position = end,
                 Err(_) => return Ok(false),
             }

@@ -20,40 +20,39 @@ const OTHER_TOPIC_KEYS: [&str; 9] = [
     "remote.copy.lag.ms",
     "remote.log.delete.on.disable",
 ];
-/// Topic keys that Kafka 4.0 removed.
 const KEYS_REMOVED_IN_4: [&str; 3] =
     ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
 /// The minimum `segment.bytes` since Kafka 4.0 (KIP-1030).
 const MIN_SEGMENT_BYTES_SINCE_4: i64 = 1 << 20;
 
 /// Returns one message fragment for each ineffective or invalid override of a topic.
-pub(crate) fn misplaced_keys(topic: &str, levels: &ConfigLevels<'_>, version: KafkaVersion) -> Vec<String> {
+pub(crate) fn misplaced_topic_keys(topic: &str, levels: &ConfigLevels<'_>, version: KafkaVersion) -> Vec<String> {
     let mut overrides: BTreeMap<&str, &str> = BTreeMap::new();
     if let Some(image) = levels.image {
         overrides.extend(image.topic_configs(topic));
     }
-    if let Some(named) = levels.named {
-        overrides.extend(named.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+    if let Some(from_operator) = levels.operator_overrides {
+        overrides.extend(from_operator.iter().map(|(key, value)| (key.as_str(), value.as_str())));
     }
     overrides.into_iter().filter_map(|(key, value)| topic_key_problem(key, value, version)).collect()
 }
 
 fn topic_key_problem(key: &str, value: &str, version: KafkaVersion) -> Option<String> {
-    let is_4 = version >= KafkaVersion::new(4, 0, 0);
+    let is_since_4 = version >= KafkaVersion::new(4, 0, 0);
     if KEYS_REMOVED_IN_4.contains(&key) {
-        return is_4.then(|| format!("{key} has no effect since 4.0"));
+        return is_since_4.then(|| format!("{key} has no effect since 4.0"));
     }
-    if key == ConfigKey::INTERNAL_SEGMENT_BYTES.topic {
-        let known = version >= KafkaVersion::new(4, 1, 0);
-        return (!known).then(|| format!("{key} has no effect before 4.1"));
+    if key == ConfigKey::INTERNAL_SEGMENT_BYTES.topic_key {
+        let is_supported = version >= KafkaVersion::new(4, 1, 0);
+        return (!is_supported).then(|| format!("{key} has no effect before 4.1"));
     }
-    if key == ConfigKey::SEGMENT_BYTES.topic && is_4 {
-        let small = value.trim().parse().is_ok_and(|bytes: i64| bytes < MIN_SEGMENT_BYTES_SINCE_4);
-        return small.then(|| format!("{key}={value} is below the minimum of 1048576 in Kafka 4.0"));
+    if key == ConfigKey::SEGMENT_BYTES.topic_key && is_since_4 {
+        let is_too_small = value.trim().parse().is_ok_and(|bytes: i64| bytes < MIN_SEGMENT_BYTES_SINCE_4);
+        return is_too_small.then(|| format!("{key}={value} is below the minimum of 1048576 in Kafka 4.0"));
     }
-    if key == ConfigKey::CLEANUP_POLICY.topic && value.trim().is_empty() {
-        let known = version >= KafkaVersion::new(4, 2, 0);
-        return (!known).then(|| format!("Kafka rejects an empty {key} before 4.2"));
+    if key == ConfigKey::CLEANUP_POLICY.topic_key && value.trim().is_empty() {
+        let is_supported = version >= KafkaVersion::new(4, 2, 0);
+        return (!is_supported).then(|| format!("Kafka rejects an empty {key} before 4.2"));
     }
     ConfigKey::why_not_a_topic_key(key)
 }
@@ -61,16 +60,17 @@ fn topic_key_problem(key: &str, value: &str, version: KafkaVersion) -> Option<St
 impl ConfigKey {
     /// Explains why no Kafka release has the topic setting `key`. Returns `None` for a valid key.
     pub(crate) fn why_not_a_topic_key(key: &str) -> Option<String> {
-        let known = Self::ALL.iter().chain(Self::OTHERS).any(|of| of.topic == key)
+        let is_valid = Self::USED_FOR_DECISIONS.iter().chain(Self::DISPLAY_ONLY).any(|config| config.topic_key == key)
             || OTHER_TOPIC_KEYS.contains(&key)
             || KEYS_REMOVED_IN_4.contains(&key)
             || key.starts_with("confluent.");
-        if known {
+        if is_valid {
             return None;
         }
-        let meant = Self::ALL.iter().find(|of| of.broker.iter().any(|(broker, _)| *broker == key));
-        Some(match meant {
-            Some(of) => format!("{key} is a broker setting and has no effect on a topic: {}", of.topic),
+        let intended =
+            Self::USED_FOR_DECISIONS.iter().find(|config| config.broker_keys.iter().any(|(broker, _)| *broker == key));
+        Some(match intended {
+            Some(config) => format!("{key} is a broker setting and has no effect on a topic: {}", config.topic_key),
             None => format!("{} is not a topic setting and has no effect", key.escape_debug()),
         })
     }
@@ -82,41 +82,42 @@ pub(crate) fn misplaced_broker_keys(
     broker_id: Option<i32>,
     server_properties: &BTreeMap<String, String>,
 ) -> Vec<String> {
-    let mut wrong = Vec::new();
+    let mut messages = Vec::new();
     for key in server_properties.keys() {
-        if let Some(of) = broker_synonym(key) {
-            wrong.push(format!("server.properties: {key} is a topic setting and has no effect there: {of}"));
+        if let Some(broker_key) = broker_synonym(key) {
+            messages.push(format!("server.properties: {key} is a topic setting and has no effect there: {broker_key}"));
         }
     }
-    let own = broker_id.map(Some);
-    for (image, id) in std::iter::once(None).chain(own).filter_map(|id| Some((image?, id))) {
+    let Some(image) = image else { return messages };
+    // `None` stands for the default of all brokers.
+    for id in std::iter::once(None).chain(broker_id.map(Some)) {
         for (key, _) in image.broker_configs(id) {
-            let whose = id.map_or_else(
+            let level = id.map_or_else(
                 || "dynamic default of all brokers".to_owned(),
                 |id| format!("dynamic config of broker {id}"),
             );
-            if let Some(of) = broker_synonym(key) {
-                wrong.push(format!("{whose}: {key} is a topic setting and has no effect there: {of}"));
-            } else if let Some(first) = dynamic_synonym(key) {
-                wrong.push(format!("{whose}: {key} cannot be set dynamically and has no effect: {first}"));
+            if let Some(broker_key) = broker_synonym(key) {
+                messages.push(format!("{level}: {key} is a topic setting and has no effect there: {broker_key}"));
+            } else if let Some(dynamic_key) = dynamic_synonym(key) {
+                messages.push(format!("{level}: {key} cannot be set dynamically and has no effect: {dynamic_key}"));
             }
         }
     }
-    wrong
+    messages
 }
 
 /// Returns the broker synonym of a topic key, if its name differs.
 fn broker_synonym(key: &str) -> Option<&'static str> {
-    let of = ConfigKey::ALL.iter().find(|of| of.topic == key)?;
-    let (first, _) = of.broker.first()?;
-    (*first != key).then_some(first)
+    let config = ConfigKey::USED_FOR_DECISIONS.iter().find(|config| config.topic_key == key)?;
+    let (broker_key, _) = config.broker_keys.first()?;
+    (*broker_key != key).then_some(broker_key)
 }
 
 /// Returns the key to use instead of a synonym that cannot be set dynamically.
 fn dynamic_synonym(key: &str) -> Option<&'static str> {
-    ConfigKey::ALL.iter().find_map(|of| {
-        let (first, rest) = of.broker.split_first()?;
-        rest.iter().any(|(other, _)| *other == key).then_some(first.0)
+    ConfigKey::USED_FOR_DECISIONS.iter().find_map(|config| {
+        let ((dynamic_key, _), rest) = config.broker_keys.split_first()?;
+        rest.iter().any(|(other, _)| *other == key).then_some(*dynamic_key)
     })
 }
 
@@ -126,8 +127,8 @@ mod tests {
 
     fn of(key: &str, value: &str, version: KafkaVersion) -> Vec<String> {
         let named = BTreeMap::from([(key.to_owned(), value.to_owned())]);
-        let levels = ConfigLevels { named: Some(&named), ..ConfigLevels::default() };
-        misplaced_keys("t", &levels, version)
+        let levels = ConfigLevels { operator_overrides: Some(&named), ..ConfigLevels::default() };
+        misplaced_topic_keys("t", &levels, version)
     }
 
     #[test]

@@ -26,14 +26,14 @@ pub(crate) use config_key::ConfigKey;
 pub(crate) use image::image_of;
 pub(crate) use image::{BrokerImage, PartitionImage, TopicImage};
 pub(crate) use log_config::{
-    DEFAULT_MIN_SEGMENT_BYTES, EffectiveSetting, InvalidConfig, LeveledValue, REPLICA_FETCH_MAX_BYTES, ReportedConfig,
-    SettingsTable, min_segment_bytes,
+    DEFAULT_MIN_SEGMENT_BYTES, EffectiveSetting, InvalidConfig, REPLICA_FETCH_MAX_BYTES, ReportedConfig, SettingsTable,
+    SourcedValue, min_segment_bytes,
 };
 pub(crate) use metadata_dir::fold_in_memory;
-pub(crate) use misplaced::{misplaced_broker_keys, misplaced_keys};
-pub(crate) use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};
+pub(crate) use misplaced::{misplaced_broker_keys, misplaced_topic_keys};
+pub(crate) use node_metadata::{BootstrapFile, NodeMetadata, VotersSource, feature_levels};
 
-pub use fold::{FoldFinding, ImageFold};
+pub use fold::{FoldAnomaly, ImageFold};
 pub use image::MetadataImage;
 pub use log_config::{CleanupPolicy, ConfigLevels, ConfigSource, LogConfig, LogConfigValue};
-pub use metadata_dir::{FoldedDir, FollowedDir, fold_dir};
+pub use metadata_dir::{FoldedMetadata, IncrementalFold, fold_metadata_dir};

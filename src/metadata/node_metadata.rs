@@ -18,11 +18,10 @@ pub(crate) struct NodeMetadata {
     /// The feature levels in the image, including `metadata.version`.
     pub features: BTreeMap<String, i16>,
     /// The contents of `quorum-state`, or the reason why it is unreadable. `None` if the file does not exist.
-    pub quorum: Option<Result<QuorumState, String>>,
-    /// The voter ids and their source.
+    pub quorum_state: Option<Result<QuorumState, String>>,
     pub voters: Option<(Vec<i32>, VotersSource)>,
     /// The features that the node was formatted with. `None` if the bootstrap file is missing.
-    pub bootstrap: Option<Bootstrap>,
+    pub bootstrap: Option<BootstrapFile>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,14 +45,14 @@ impl VotersSource {
 
 /// What a node was formatted with: `bootstrap.checkpoint`, or the snapshot at offset 0 that 4.4 writes instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Bootstrap {
+pub struct BootstrapFile {
     /// The file's path inside the log dir.
     pub file: String,
     /// The feature levels, or the reason why they are unreadable.
     pub features: Result<BTreeMap<String, i16>, FoldError>,
 }
 
-impl Bootstrap {
+impl BootstrapFile {
     pub fn parse(file: &str, bytes: &[u8]) -> Self {
         let mut fold = ImageFold::new();
         let read = |position: u64, count: usize| -> Result<Vec<u8>, Infallible> {
@@ -61,18 +60,18 @@ impl Bootstrap {
             let rest = bytes.get(from..).unwrap_or_default();
             Ok(rest.get(..count).unwrap_or(rest).to_vec())
         };
-        let Ok(walked) = for_each_batch(0, read, |batch| fold.snapshot_batch(batch));
-        let whole = fold.end_snapshot(Offset::ZERO, LeaderEpoch(0));
+        let Ok(walked) = for_each_batch(0, read, |batch| fold.apply_snapshot_batch(batch));
+        let has_footer = fold.end_snapshot(Offset::ZERO, LeaderEpoch(0));
         let features = match walked {
             Err(error) => Err(error),
-            Ok(_) if !whole => Err(FoldError::NoFooter),
-            Ok(_) => Ok(features(fold.image())),
+            Ok(_) if !has_footer => Err(FoldError::NoFooter),
+            Ok(_) => Ok(feature_levels(fold.image())),
         };
         Self { file: file.to_owned(), features }
     }
 }
 
-pub(crate) fn features(image: &MetadataImage) -> BTreeMap<String, i16> {
+pub(crate) fn feature_levels(image: &MetadataImage) -> BTreeMap<String, i16> {
     image.features().map(|(name, level)| (name.to_owned(), level)).collect()
 }
 
@@ -82,7 +81,7 @@ mod tests {
 
     #[test]
     fn an_invalid_snapshot_has_no_features() {
-        let parse = |bytes: &[u8]| Bootstrap::parse("bootstrap.checkpoint", bytes).features;
+        let parse = |bytes: &[u8]| BootstrapFile::parse("bootstrap.checkpoint", bytes).features;
         assert_eq!(parse(b""), Err(FoldError::NoFooter));
         assert!(parse(&[7; 100]).is_err());
     }

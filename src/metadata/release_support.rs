@@ -66,7 +66,7 @@ fn highest_levels(feature: &str) -> &'static [(Series, i16)] {
 
 /// Returns the first release of the series whose highest `metadata.version` is `level`.
 pub(crate) fn release_with_highest_level(level: i16) -> Option<KafkaVersion> {
-    let ((major, minor), _) = highest_levels(METADATA_VERSION).iter().find(|release| release.1 == level)?;
+    let ((major, minor), _) = highest_levels(METADATA_VERSION).iter().find(|(_, highest)| *highest == level)?;
     Some(KafkaVersion::new(*major, *minor, 0))
 }
 
@@ -80,6 +80,7 @@ pub(crate) fn supported_levels(version: KafkaVersion, feature: &str) -> RangeInc
     let mut levels = highest_levels(feature).iter();
     let highest = levels.rfind(|(since, _)| *since <= series(version));
     let lowest = match feature {
+        // Kafka 4.0 dropped the levels before 3.3-IV3.
         METADATA_VERSION if version.major >= 4 => 7,
         METADATA_VERSION => 1,
         _ => 0,
@@ -107,13 +108,14 @@ pub(crate) fn first_release_with(feature: &str, level: i16) -> Option<Series> {
 }
 
 /// Returns the newest release whose every level of `metadata.version` is at most `level`.
-pub(crate) fn release_of_level(level: i16) -> KafkaVersion {
+pub(crate) fn newest_release_within_level(level: i16) -> KafkaVersion {
     let reached = highest_levels(METADATA_VERSION).iter().rfind(|(_, highest)| *highest <= level);
     let (major, minor) = reached.map_or((3, 0), |(series, _)| *series);
     KafkaVersion::new(major, minor, 0)
 }
 
-/// Parses a level of `feature`. For `metadata.version` that may be a release, such as `3.9`, or a name, such as `3.7-IV2`.
+/// Parses a level of `feature`. For `metadata.version` that may be a release, such as `3.9`, or a name, such as
+/// `3.7-IV2`.
 pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
     if let Ok(level) = text.parse() {
         return Some(level);
@@ -121,14 +123,17 @@ pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
     if feature != METADATA_VERSION {
         return None;
     }
-    let (release, step) = text.split_once("-IV").map_or((text, None), |(release, step)| (release, Some(step)));
-    let wanted = series(release.parse().ok()?);
-    let mut pairs = highest_levels(feature).windows(2);
-    let [(_, before), (_, highest)] = *pairs.find(|pair| pair.last().is_some_and(|(release, _)| *release == wanted))?
-    else {
-        return None;
+    // The levels of a release are named IV0, IV1 and so on. They follow the highest level of the release before it.
+    let (release, iv) = text.split_once("-IV").map_or((text, None), |(release, iv)| (release, Some(iv)));
+    let release = series(release.parse().ok()?);
+    let levels = highest_levels(feature);
+    let index = levels.iter().position(|(since, _)| *since == release)?;
+    let (_, previous_highest) = *levels.get(index.checked_sub(1)?)?;
+    let (_, highest) = *levels.get(index)?;
+    let level = match iv {
+        Some(iv) => previous_highest + 1 + i16::from(iv.parse::<u8>().ok()?),
+        None => highest,
     };
-    let level = step.map_or(Some(highest), |step| Some(before + 1 + i16::from(step.parse::<u8>().ok()?)))?;
     (level <= highest).then_some(level)
 }
 
@@ -137,10 +142,11 @@ pub(super) fn is_known_record(key: u32, version: u32) -> bool {
     newest_record_version(KafkaVersion::NEWEST_KNOWN, key).is_some_and(|newest| version <= u32::from(newest))
 }
 
-/// Returns the newest version of the record type `key` that `version` knows, or `None` if that
-/// release does not know the type.
+/// Returns the newest version of the record type `key` that the release `version` knows, if it knows the type.
 pub(crate) fn newest_record_version(version: KafkaVersion, key: u32) -> Option<u8> {
     let since = |first: Series| series(version) >= first;
+    // 0 is RegisterBroker, 17 BrokerRegistrationChange, 3 Partition, 5 PartitionChange, 28 ClearElr and
+    // 29 UnregisterController.
     match key {
         0 => Some(if since((4, 3)) { 4 } else { 3 }),
         17 => Some(if since((4, 3)) { 3 } else { 2 }),

@@ -4,15 +4,14 @@
 use std::collections::BTreeSet;
 
 use crate::format::control_record::ControlType;
-use crate::format::metadata_record::{MetadataRecord, RecordType, ResourceType, decode_kraft_version};
+use crate::format::metadata_record::{ConfigRecord, MetadataRecord, RecordType, ResourceType, decode_kraft_version};
 use crate::format::record::Record;
 use crate::format::{Cursor, FormatError};
 use crate::metadata::image::MetadataImage;
 use crate::metadata::release_support::{KRAFT_VERSION, newest_record_version};
 use crate::terms::{KafkaVersion, Offset};
 
-/// The type of `ProducerIdsRecord`.
-pub(super) const PRODUCER_IDS: u32 = 15;
+pub(super) const PRODUCER_IDS_RECORD: u32 = 15;
 
 /// Why Kafka cannot apply a record whose checksum is correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,30 +28,28 @@ pub(crate) enum ReplayFault {
     TransactionOrder,
 }
 
-/// A new retention limit of an existing topic that is not above its earlier override.
+/// A new retention limit of an existing topic that had a higher override, or none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct NewLimit {
+pub(crate) struct LoweredLimit {
     pub(crate) topic: String,
     pub(crate) key: String,
     pub(crate) value: u64,
-    /// `None` if the topic had no override.
-    pub(crate) before: Option<i64>,
+    /// The topic's earlier override, if it had one. A negative value is unlimited.
+    pub(crate) previous_value: Option<i64>,
 }
 
-/// A record that matters for a prediction.
+/// A record that matters for predicting Kafka's startup, or for explaining deleted records.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ReplayEvent {
-    /// The record sets a feature level.
     Feature {
         name: String,
         level: i16,
     },
-    /// The record is the first of its type and version.
     FirstOfType(RecordType),
     /// The record creates a topic whose name is in use. A fault follows.
-    Duplicate(String),
+    DuplicateTopic(String),
     /// The record may shorten a topic's retention.
-    Limit(NewLimit),
+    LoweredLimit(LoweredLimit),
     /// The record allocates the producer ids below this one.
     NextProducerId(i64),
     Fault(ReplayFault),
@@ -68,15 +65,16 @@ pub(super) struct ReplayTrace {
 }
 
 impl ReplayTrace {
-    pub(super) fn take(&mut self) -> Vec<(Offset, ReplayEvent)> {
+    pub(super) fn take_events(&mut self) -> Vec<(Offset, ReplayEvent)> {
         std::mem::take(&mut self.events)
     }
 
-    pub(super) fn fault(&mut self, offset: Offset, fault: ReplayFault) {
+    pub(super) fn note_fault(&mut self, offset: Offset, fault: ReplayFault) {
         self.events.push((offset, ReplayEvent::Fault(fault)));
     }
 
-    pub(super) fn control(&mut self, offset: Offset, kind: Option<ControlType>, value: &[u8]) {
+    /// Notes the level of `kraft.version`, or a fault for a control record that does not belong in a metadata log.
+    pub(super) fn note_control_record(&mut self, offset: Offset, kind: Option<ControlType>, value: &[u8]) {
         match kind {
             Some(ControlType::KRaftVersion) if let Ok(level) = decode_kraft_version(value) => {
                 self.events.push((offset, ReplayEvent::Feature { name: KRAFT_VERSION.to_owned(), level }));
@@ -87,7 +85,7 @@ impl ReplayTrace {
                 | ControlType::SnapshotFooter
                 | ControlType::KRaftVoters,
             ) => {}
-            _ => self.fault(offset, ReplayFault::Malformed),
+            _ => self.note_fault(offset, ReplayFault::Malformed),
         }
     }
 
@@ -102,14 +100,15 @@ impl ReplayTrace {
         if self.last_type.replace(kind) != Some(kind) && self.types.insert((kind.key, kind.version)) {
             self.events.push((record.offset, ReplayEvent::FirstOfType(kind)));
         }
+        // A metadata record has no key.
         if record.key.is_some() {
-            self.fault(record.offset, ReplayFault::Malformed);
+            self.note_fault(record.offset, ReplayFault::Malformed);
         }
         let decoded = match MetadataRecord::decode(value)? {
             MetadataRecord::Other(kind) if kind.is_unknown() => decode_as_newest(value, kind)?,
             decoded => decoded,
         };
-        if kind.key == PRODUCER_IDS {
+        if kind.key == PRODUCER_IDS_RECORD {
             self.events.push((record.offset, ReplayEvent::NextProducerId(next_producer_id(value)?)));
         }
         let is_out_of_order = match decoded {
@@ -118,40 +117,32 @@ impl ReplayTrace {
             _ => false,
         };
         if is_out_of_order {
-            self.fault(record.offset, ReplayFault::TransactionOrder);
+            self.note_fault(record.offset, ReplayFault::TransactionOrder);
         }
         Ok(decoded)
     }
 
     /// Checks a record against the image that it is about to change.
-    pub(super) fn before_apply(&mut self, offset: Offset, record: &MetadataRecord, image: &MetadataImage) {
+    pub(super) fn check_before_apply(&mut self, offset: Offset, record: &MetadataRecord, image: &MetadataImage) {
         match record {
             MetadataRecord::FeatureLevel { name, level } => {
                 self.events.push((offset, ReplayEvent::Feature { name: name.clone(), level: *level }));
             }
             MetadataRecord::Topic { name, .. } if image.topic(name).is_some() => {
-                self.events.push((offset, ReplayEvent::Duplicate(name.clone())));
-                self.fault(offset, ReplayFault::DuplicateTopic);
+                self.events.push((offset, ReplayEvent::DuplicateTopic(name.clone())));
+                self.note_fault(offset, ReplayFault::DuplicateTopic);
             }
             MetadataRecord::Config(config)
                 if config.resource_type == ResourceType::Topic
                     && matches!(config.key.as_str(), "retention.ms" | "retention.bytes") =>
             {
-                let topic = config.resource_name.clone();
-                let key = config.key.clone();
-                let before = image.topic_config(&topic, &key).and_then(|text| text.parse::<i64>().ok());
-                // A new topic gets its overrides before its partitions.
-                if image.topic(&topic).is_some_and(|topic| !topic.partitions.numbered().is_empty())
-                    && let Some(value) = config.value.as_ref().and_then(|text| text.parse::<u64>().ok())
-                    && before.is_none_or(|limit| limit < 0 || limit.unsigned_abs() > value)
-                {
-                    self.events.push((offset, ReplayEvent::Limit(NewLimit { topic, key, value, before })));
-                }
+                self.events
+                    .extend(lowered_limit(config, image).map(|limit| (offset, ReplayEvent::LoweredLimit(limit))));
             }
             MetadataRecord::BrokerRegistrationChange(change) => {
                 let broker = image.broker(change.broker_id);
                 if broker.is_some_and(|broker| broker.broker_epoch != change.broker_epoch) {
-                    self.fault(offset, ReplayFault::WrongBrokerEpoch);
+                    self.note_fault(offset, ReplayFault::WrongBrokerEpoch);
                 }
             }
             _ => {}
@@ -159,7 +150,21 @@ impl ReplayTrace {
     }
 }
 
-/// Returns the first id that a `ProducerIdsRecord` leaves free. The frame, a broker's id and its epoch precede it.
+/// Returns the retention limit that `config` sets on an existing topic, unless its override was already as low.
+fn lowered_limit(config: &ConfigRecord, image: &MetadataImage) -> Option<LoweredLimit> {
+    let topic = &config.resource_name;
+    // A new topic gets its overrides before its partitions.
+    if image.topic(topic)?.partitions.numbered().is_empty() {
+        return None;
+    }
+    let value: u64 = config.value.as_ref()?.parse().ok()?;
+    let previous = image.topic_config(topic, &config.key).and_then(|text| text.parse::<i64>().ok());
+    let is_lower = previous.is_none_or(|limit| limit < 0 || limit.unsigned_abs() > value);
+    is_lower.then(|| LoweredLimit { topic: topic.clone(), key: config.key.clone(), value, previous_value: previous })
+}
+
+/// Returns the first id that a `ProducerIdsRecord` leaves free. It follows the frame, a broker's id and its epoch. The
+/// *frame* of a metadata record is three varints: the frame version, the record's type and that type's version.
 pub(super) fn next_producer_id(value: &[u8]) -> Result<i64, FormatError> {
     let mut fields = Cursor::new(value);
     fields.bytes(3 + 4 + 8)?;

@@ -1,7 +1,7 @@
 //! Decides which records of the metadata log may be shown. Configs, SCRAM credentials and tokens can hold secrets.
 
 use super::ConfigKey;
-use crate::format::harmless::shown_setting;
+use crate::format::harmless::redacted_setting;
 use crate::format::metadata_record::{MetadataRecord, RecordType};
 use crate::format::{Cursor, FormatError};
 
@@ -9,16 +9,17 @@ const DELEGATION_TOKEN: u32 = 10;
 const SCRAM_CREDENTIAL: u32 = 11;
 
 /// Returns the value of a dynamic config of a topic or a broker, as it may be shown.
-pub(crate) fn shown_config<'a>(key: &'a str, value: &'a str) -> &'a str {
-    let is_of_topic = ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.");
-    if is_of_topic { value } else { shown_setting(key, value).1 }
+pub(crate) fn redacted_config_value<'a>(key: &'a str, value: &'a str) -> &'a str {
+    // Kafka's topic settings hold no secrets. Those of Confluent Server are not known.
+    let is_topic_setting = ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.");
+    if is_topic_setting { value } else { redacted_setting(key, value).1 }
 }
 
 /// Checks whether the bytes of a record of the metadata log may be shown. Those of an unknown record may not.
 pub(crate) fn is_harmless_record(value: &[u8]) -> bool {
     match MetadataRecord::decode(value) {
         Ok(MetadataRecord::Config(config)) => {
-            config.value.is_none_or(|value| shown_config(&config.key, &value) == value)
+            config.value.is_none_or(|value| redacted_config_value(&config.key, &value) == value)
         }
         Ok(MetadataRecord::Other(kind)) => {
             !kind.is_unknown() && ![DELEGATION_TOKEN, SCRAM_CREDENTIAL].contains(&kind.key)

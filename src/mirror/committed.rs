@@ -13,7 +13,7 @@ use crate::format::txn_index::AbortedTxn;
 use crate::terms::{Offset, ProducerId, Timestamp, limits};
 
 /// The limit in bytes on buffered records of open transactions. A transaction of offset commits has a few hundred.
-const MAX_WAITING_BYTES: usize = 64 << 20;
+const MAX_BUFFERED_BYTES: usize = 64 << 20;
 
 /// Extracts the committed records from a partition's batches, which must be pushed in offset order.
 pub(crate) struct CommittedRecords {
@@ -26,29 +26,28 @@ pub(crate) struct CommittedRecords {
 impl CommittedRecords {
     /// Creates a reader for files on disk. `aborted` comes from the transaction indexes, and the offsets before
     /// `first_dirty` are compacted.
-    pub(crate) fn on_disk(aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
+    pub(crate) fn for_files(aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
         let transactions = TransactionFilter::new(aborted, first_dirty);
         Self { transactions, log_end_offset: None, newest_timestamp: None }
     }
 
     /// Creates a reader for fetch responses. They end at the last stable offset, so every record not reported as
     /// aborted is committed.
-    pub(crate) fn of_broker() -> Self {
-        Self::on_disk(Vec::new(), Offset(i64::MAX))
+    pub(crate) fn for_fetches() -> Self {
+        Self::for_files(Vec::new(), Offset(i64::MAX))
     }
 
     /// Registers a transaction that the broker reports as aborted. Call it before pushing the transaction's records.
     pub(crate) fn mark_aborted(&mut self, producer: ProducerId, first_offset: Offset) {
-        self.transactions.aborting.entry(producer).or_default().insert(first_offset);
+        self.transactions.reported_aborts.entry(producer).or_default().insert(first_offset);
     }
 
-    /// Raises the log end offset to at least `offset`.
-    pub(crate) fn reaches(&mut self, offset: Offset) {
+    pub(crate) fn raise_log_end_offset(&mut self, offset: Offset) {
         self.log_end_offset = self.log_end_offset.max(Some(offset));
     }
 
     /// Returns the number of records of open transactions that were dropped because the buffer was full.
-    pub(crate) fn dropped(&self) -> u64 {
+    pub(crate) fn dropped_records(&self) -> u64 {
         self.transactions.dropped
     }
 
@@ -59,39 +58,36 @@ impl CommittedRecords {
     /// Returns the reason if the batch is corrupt. The caller can continue with the next batch.
     pub(crate) fn push(
         &mut self,
-        framed: Frame,
+        frame: Frame,
         batch: &[u8],
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), String> {
-        if framed.is_legacy() { self.messages(framed, batch, on_record) } else { self.batch(batch, on_record) }
+        if frame.is_legacy() { self.push_legacy(frame, batch, on_record) } else { self.push_magic_2(batch, on_record) }
     }
 
-    /// Consumes a batch of magic 2.
-    fn batch(&mut self, batch: &[u8], on_record: &mut dyn FnMut(&InternalRecord<'_>)) -> Result<(), String> {
+    fn push_magic_2(&mut self, batch: &[u8], on_record: &mut dyn FnMut(&InternalRecord<'_>)) -> Result<(), String> {
         let (Some(header), Some(payload)) = (BatchHeader::decode(batch), batch.get(HEADER_LEN..)) else {
             return Err("the batch is shorter than its header".to_owned());
         };
         if !crc_matches(batch) {
             return Err("checksum mismatch".to_owned());
         }
-        self.reaches(header.next_offset());
+        self.raise_log_end_offset(header.next_offset());
         let producer = header.producer_id;
         if header.attributes.is_control() {
-            let marker = decode_end_txn_marker(batch).map_err(|error| error.to_string())?;
-            if let Some(marker) = marker {
-                let commit = marker.control_type == ControlType::Commit;
-                self.transactions.on_marker(producer, header.base_offset, commit, on_record);
+            if let Some(marker) = decode_end_txn_marker(batch).map_err(|error| error.to_string())? {
+                self.transactions.end_transaction(producer, header.base_offset, marker.control_type, on_record);
             }
             return Ok(());
         }
         self.newest_timestamp = self.newest_timestamp.max(Some(header.max_timestamp));
         let plain =
             plain_records(&header, payload, limits::DECOMPRESSED_BATCH.len()).map_err(|error| error.to_string())?;
-        let transactional = header.attributes.is_transactional();
+        let is_transactional = header.attributes.is_transactional();
         for record in Records::new(&header, &plain) {
             let record = record.map_err(|error| error.to_string())?;
             let Some(key) = record.key else { continue };
-            if !transactional || self.transactions.on_record(producer, &record) {
+            if !is_transactional || self.transactions.admit_or_buffer(producer, &record) {
                 let Record { offset, timestamp, value, .. } = record;
                 on_record(&InternalRecord { offset, timestamp, key, value });
             }
@@ -100,14 +96,14 @@ impl CommittedRecords {
     }
 
     /// Consumes a message of magic 0 or 1, including its compressed inner messages.
-    fn messages(
+    fn push_legacy(
         &mut self,
-        framed: Frame,
+        frame: Frame,
         bytes: &[u8],
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), String> {
         let set = MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()).map_err(|error| error.to_string())?;
-        self.reaches(framed.offset.plus(1));
+        self.raise_log_end_offset(frame.offset.plus(1));
         for message in set.messages() {
             self.newest_timestamp = self.newest_timestamp.max(Some(message.timestamp));
             if let Some(key) = message.key {
@@ -119,108 +115,111 @@ impl CommittedRecords {
     }
 }
 
-/// A buffered record of an open transaction.
-struct WaitingRecord {
+/// A record of an open transaction.
+struct BufferedRecord {
     offset: Offset,
     timestamp: Timestamp,
     key: Vec<u8>,
     value: Option<Vec<u8>>,
 }
 
-impl WaitingRecord {
-    /// Returns about how much memory it takes.
-    fn bytes(&self) -> usize {
+impl BufferedRecord {
+    /// Estimates the memory that the record takes, with 64 bytes for the struct itself.
+    fn memory_bytes(&self) -> usize {
         self.key.len() + self.value.as_ref().map_or(0, Vec::len) + 64
     }
 }
 
 /// The transaction state of a partition that is read in offset order.
 struct TransactionFilter {
-    /// The aborted transactions in the transaction indexes.
-    aborted: Vec<AbortedTxn>,
+    indexed_aborts: Vec<AbortedTxn>,
     /// The first offsets of the aborted transactions that a broker reported. Each ends at its marker.
-    aborting: BTreeMap<ProducerId, BTreeSet<Offset>>,
+    reported_aborts: BTreeMap<ProducerId, BTreeSet<Offset>>,
     /// The offsets before this are compacted. Their remaining records were committed, and their markers may be gone.
     first_dirty: Offset,
-    waiting: BTreeMap<ProducerId, Vec<WaitingRecord>>,
-    waiting_bytes: usize,
-    /// The number of records dropped because the buffer was full.
+    buffered: BTreeMap<ProducerId, Vec<BufferedRecord>>,
+    buffered_bytes: usize,
     dropped: u64,
 }
 
 impl TransactionFilter {
-    /// Creates the state before the first batch. The offsets before `first_dirty` are compacted.
-    fn new(mut aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
-        aborted.sort_unstable_by_key(|txn| (txn.producer_id, txn.last_offset));
-        Self { aborted, aborting: BTreeMap::new(), first_dirty, waiting: BTreeMap::new(), waiting_bytes: 0, dropped: 0 }
+    fn new(mut indexed_aborts: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
+        indexed_aborts.sort_unstable_by_key(|txn| (txn.producer_id, txn.last_offset));
+        Self {
+            indexed_aborts,
+            reported_aborts: BTreeMap::new(),
+            first_dirty,
+            buffered: BTreeMap::new(),
+            buffered_bytes: 0,
+            dropped: 0,
+        }
     }
 
-    /// Handles a transactional record. Returns whether it is already known to be committed.
-    fn on_record(&mut self, producer: ProducerId, record: &Record<'_>) -> bool {
+    /// Returns whether a transactional record is already known to be committed. If its outcome is open, it is buffered.
+    fn admit_or_buffer(&mut self, producer: ProducerId, record: &Record<'_>) -> bool {
         if self.is_aborted(producer, record.offset) {
             return false;
         }
         if record.offset < self.first_dirty {
             return true;
         }
-        let waiting = WaitingRecord {
+        let buffered = BufferedRecord {
             offset: record.offset,
             timestamp: record.timestamp,
             key: record.key.unwrap_or_default().to_vec(),
             value: record.value.map(<[u8]>::to_vec),
         };
-        self.buffer(producer, waiting);
+        self.buffer(producer, buffered);
         false
     }
 
     /// Keeps a record until its transaction ends, or drops it if the buffer is full.
-    fn buffer(&mut self, producer: ProducerId, record: WaitingRecord) {
-        if self.waiting_bytes + record.bytes() > MAX_WAITING_BYTES {
+    fn buffer(&mut self, producer: ProducerId, record: BufferedRecord) {
+        if self.buffered_bytes + record.memory_bytes() > MAX_BUFFERED_BYTES {
             self.dropped += 1;
             return;
         }
-        self.waiting_bytes += record.bytes();
-        self.waiting.entry(producer).or_default().push(record);
+        self.buffered_bytes += record.memory_bytes();
+        self.buffered.entry(producer).or_default().push(record);
     }
 
     /// Ends a producer's transaction, and emits its buffered records after a commit. It also emits them if the
     /// transaction index lists this abort: `is_aborted` kept the aborted range out of the buffer, so these are outside
     /// it.
-    fn on_marker(
+    fn end_transaction(
         &mut self,
         producer: ProducerId,
         marker: Offset,
-        commit: bool,
+        outcome: ControlType,
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) {
-        if let Some(first_offsets) = self.aborting.get_mut(&producer) {
+        if let Some(first_offsets) = self.reported_aborts.get_mut(&producer) {
             *first_offsets = first_offsets.split_off(&marker);
         }
-        let waiting = self.waiting.remove(&producer).unwrap_or_default();
-        let described =
-            || self.aborted.binary_search_by_key(&(producer, marker), |txn| (txn.producer_id, txn.last_offset)).is_ok();
-        let counts = commit || described();
-        for record in waiting {
-            self.waiting_bytes -= record.bytes();
-            if counts {
-                on_record(&InternalRecord {
-                    offset: record.offset,
-                    timestamp: record.timestamp,
-                    key: &record.key,
-                    value: record.value.as_deref(),
-                });
+        let buffered = self.buffered.remove(&producer).unwrap_or_default();
+        let is_indexed_abort = || {
+            self.indexed_aborts
+                .binary_search_by_key(&(producer, marker), |txn| (txn.producer_id, txn.last_offset))
+                .is_ok()
+        };
+        let are_committed = outcome == ControlType::Commit || is_indexed_abort();
+        for record in buffered {
+            self.buffered_bytes -= record.memory_bytes();
+            if are_committed {
+                let BufferedRecord { offset, timestamp, key, value } = record;
+                on_record(&InternalRecord { offset, timestamp, key: &key, value: value.as_deref() });
             }
         }
     }
 
     /// Checks whether a broker has reported, or a transaction index lists, an aborted transaction that has this record.
     fn is_aborted(&self, producer: ProducerId, offset: Offset) -> bool {
-        let aborting = self.aborting.get(&producer).and_then(BTreeSet::first);
-        if aborting.is_some_and(|first| *first <= offset) {
+        let first_reported = self.reported_aborts.get(&producer).and_then(BTreeSet::first);
+        if first_reported.is_some_and(|first| *first <= offset) {
             return true;
         }
-        let from = self.aborted.partition_point(|txn| (txn.producer_id, txn.last_offset) < (producer, offset));
-        self.aborted.get(from).is_some_and(|txn| txn.producer_id == producer && txn.first_offset <= offset)
+        let from = self.indexed_aborts.partition_point(|txn| (txn.producer_id, txn.last_offset) < (producer, offset));
+        self.indexed_aborts.get(from).is_some_and(|txn| txn.producer_id == producer && txn.first_offset <= offset)
     }
 }
 
@@ -230,7 +229,7 @@ mod tests {
 
     #[test]
     fn a_dropped_record_takes_no_space_from_later_transactions() {
-        let record = |offset, bytes| WaitingRecord {
+        let record = |offset, bytes| BufferedRecord {
             offset: Offset(offset),
             timestamp: Timestamp(0),
             key: vec![0; bytes],
@@ -238,11 +237,12 @@ mod tests {
         };
         let mut filter = TransactionFilter::new(Vec::new(), Offset(0));
         let mut committed = Vec::new();
+        let mut on_record = |record: &InternalRecord<'_>| committed.push(record.offset);
 
-        filter.buffer(ProducerId(1), record(0, MAX_WAITING_BYTES));
-        filter.on_marker(ProducerId(1), Offset(1), true, &mut |record| committed.push(record.offset));
+        filter.buffer(ProducerId(1), record(0, MAX_BUFFERED_BYTES));
+        filter.end_transaction(ProducerId(1), Offset(1), ControlType::Commit, &mut on_record);
         filter.buffer(ProducerId(1), record(2, 10));
-        filter.on_marker(ProducerId(1), Offset(3), true, &mut |record| committed.push(record.offset));
+        filter.end_transaction(ProducerId(1), Offset(3), ControlType::Commit, &mut on_record);
 
         assert_eq!(committed, [Offset(2)]);
         assert_eq!(filter.dropped, 1);

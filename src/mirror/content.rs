@@ -7,16 +7,15 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::connect_file::last_cause;
-use super::properties::masked;
-use super::syncs::{SyncsFacts, Thinning};
+use super::connect_file::innermost_exception;
+use super::properties::mask_property;
+use super::syncs::{SyncThinning, SyncsFacts};
 use crate::format::FormatError;
 use crate::format::connect_record::{SourcePosition, connect_status, connector_config};
 use crate::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
 use crate::format::mirror_record::{MirrorCheckpoint, MirrorHeartbeat, OffsetSync};
 use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
-/// A record of an internal topic.
 #[derive(Debug, Clone, Copy)]
 pub struct InternalRecord<'a> {
     pub offset: Offset,
@@ -27,7 +26,6 @@ pub struct InternalRecord<'a> {
     pub value: Option<&'a [u8]>,
 }
 
-/// A kind of internal topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum InternalTopic {
     OffsetSyncs,
@@ -44,8 +42,8 @@ pub enum InternalTopic {
 
 impl InternalTopic {
     /// Classifies a topic by its name, with any separator.
-    pub fn of(name: &str) -> Option<Self> {
-        let connect = |suffix: &str| {
+    pub fn from_name(name: &str) -> Option<Self> {
+        let is_connect_topic = |suffix: &str| {
             name.starts_with(&format!("mm2-{suffix}."))
                 || name.ends_with(&format!("-cluster-{suffix}"))
                 || name == format!("connect-{suffix}")
@@ -58,11 +56,11 @@ impl InternalTopic {
             Self::Checkpoints
         } else if name.ends_with("heartbeats") {
             Self::Heartbeats
-        } else if connect("offsets") {
+        } else if is_connect_topic("offsets") {
             Self::Positions
-        } else if connect("configs") {
+        } else if is_connect_topic("configs") {
             Self::Configs
-        } else if connect("status") {
+        } else if is_connect_topic("status") {
             Self::Statuses
         } else {
             return None;
@@ -73,21 +71,18 @@ impl InternalTopic {
 /// The folded records of one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InternalTopicContent {
-    /// The values by key.
-    pub folded: Folded,
+    pub folded: FoldedRecords,
     pub records: u64,
     /// The number of records that could not be decoded.
     pub undecodable: u64,
-    /// The first decoding error.
     pub first_error: Option<String>,
-    /// The timestamp of the newest record.
     pub newest_timestamp: Option<Timestamp>,
 }
 
 /// The latest value of each key in a partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Folded {
+pub enum FoldedRecords {
     /// Offset syncs, by source topic and partition.
     OffsetSyncs(SyncsFacts),
     /// Checkpoints, by group, topic and partition.
@@ -109,7 +104,7 @@ pub(crate) type ByPartition<T> = BTreeMap<String, BTreeMap<i32, T>>;
 /// Values by group (or cluster), topic and partition.
 pub(crate) type ByGroup<T> = BTreeMap<String, ByPartition<T>>;
 
-/// The latest checkpoint of a group for one partition.
+/// The latest checkpoint of a group for one partition: the group's commit, translated to the target cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckpointFact {
     /// The group's commit on the source.
@@ -123,7 +118,7 @@ pub struct CheckpointFact {
     pub timestamp: Timestamp,
 }
 
-/// The newest heartbeat of a flow.
+/// The newest heartbeat of a flow, which copies one source cluster to one target.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeartbeatFact {
     /// The source of the flow whose worker wrote it.
@@ -142,11 +137,11 @@ pub struct PositionFact {
     pub timestamp: Timestamp,
 }
 
-/// The source offsets of one flow, from each partition of the target's offsets topics.
+/// A flow's last copied offsets, with one map for each partition of Connect's offsets topics on the target.
 #[derive(Debug, Default)]
-pub(super) struct Positions<'a>(pub(super) Vec<&'a ByPartition<PositionFact>>);
+pub(super) struct ConnectPositions<'a>(pub(super) Vec<&'a ByPartition<PositionFact>>);
 
-impl<'a> Positions<'a> {
+impl<'a> ConnectPositions<'a> {
     /// Returns the newest position of a source partition.
     pub(super) fn get(&self, topic: &str, partition: i32) -> Option<&'a PositionFact> {
         let found = self.0.iter().copied().filter_map(|topics| topics.get(topic)?.get(&partition));
@@ -164,7 +159,6 @@ pub struct StatusFact {
     pub state: String,
     /// The last cause in the stack trace of a failure.
     pub cause: Option<String>,
-    /// The worker that reported the state.
     pub worker_id: String,
     /// The Kafka release, which 4.x workers report.
     pub version: Option<String>,
@@ -183,15 +177,14 @@ pub struct GroupFacts {
     pub state: Option<String>,
     /// The time of the last state change.
     pub state_timestamp: Option<Timestamp>,
-    /// Its commits by topic and partition.
     pub commits: ByPartition<CommitFact>,
 }
 
 impl GroupFacts {
     /// Returns whether the group has members. Kafka then rejects offset changes from outside the group.
     pub fn is_active(&self) -> bool {
-        let idle = |state: &str| matches!(state, "Empty" | "Dead" | "");
-        !self.members.is_empty() || self.state.as_deref().is_some_and(|state| !idle(state))
+        let is_idle = |state: &str| matches!(state, "Empty" | "Dead" | "");
+        !self.members.is_empty() || self.state.as_deref().is_some_and(|state| !is_idle(state))
     }
 }
 
@@ -212,16 +205,16 @@ pub struct CommitFact {
 
 impl InternalTopicContent {
     /// Creates the content of an empty partition.
-    pub fn new(topic: InternalTopic, thinning: Thinning) -> Self {
+    pub fn new(topic: InternalTopic, thinning: SyncThinning) -> Self {
         Self {
             folded: match topic {
-                InternalTopic::OffsetSyncs => Folded::OffsetSyncs(SyncsFacts::new(thinning)),
-                InternalTopic::Checkpoints => Folded::Checkpoints(BTreeMap::new()),
-                InternalTopic::Heartbeats => Folded::Heartbeats(vec![]),
-                InternalTopic::Positions => Folded::Positions(BTreeMap::new()),
-                InternalTopic::Configs => Folded::Configs(BTreeMap::new()),
-                InternalTopic::Statuses => Folded::Statuses(vec![]),
-                InternalTopic::Groups => Folded::Groups(BTreeMap::new()),
+                InternalTopic::OffsetSyncs => FoldedRecords::OffsetSyncs(SyncsFacts::new(thinning)),
+                InternalTopic::Checkpoints => FoldedRecords::Checkpoints(BTreeMap::new()),
+                InternalTopic::Heartbeats => FoldedRecords::Heartbeats(vec![]),
+                InternalTopic::Positions => FoldedRecords::Positions(BTreeMap::new()),
+                InternalTopic::Configs => FoldedRecords::Configs(BTreeMap::new()),
+                InternalTopic::Statuses => FoldedRecords::Statuses(vec![]),
+                InternalTopic::Groups => FoldedRecords::Groups(BTreeMap::new()),
             },
             records: 0,
             undecodable: 0,
@@ -234,29 +227,21 @@ impl InternalTopicContent {
     pub fn push(&mut self, record: &InternalRecord<'_>) {
         self.records += 1;
         self.newest_timestamp = self.newest_timestamp.max(Some(record.timestamp));
-        let taken = match &mut self.folded {
-            Folded::OffsetSyncs(syncs) => {
+        let decoded = match &mut self.folded {
+            FoldedRecords::OffsetSyncs(syncs) => {
                 OffsetSync::decode(record.key, record.value).map(|(topic, partition, sync)| {
                     syncs.push(topic, partition, sync, record);
                 })
             }
-            Folded::Checkpoints(checkpoints) => push_checkpoint(checkpoints, record),
-            Folded::Heartbeats(heartbeats) => push_heartbeat(heartbeats, record),
-            Folded::Positions(positions) => {
-                push_position(positions, record);
-                Ok(())
-            }
-            Folded::Configs(configs) => {
-                push_config(configs, record);
-                Ok(())
-            }
-            Folded::Statuses(statuses) => {
-                push_status(statuses, record);
-                Ok(())
-            }
-            Folded::Groups(groups) => push_group(groups, record),
+            FoldedRecords::Checkpoints(checkpoints) => push_checkpoint(checkpoints, record),
+            FoldedRecords::Heartbeats(heartbeats) => push_heartbeat(heartbeats, record),
+            FoldedRecords::Groups(groups) => push_group(groups, record),
+            // Connect's topics also have records of other kinds, so an unknown record is no error.
+            FoldedRecords::Positions(positions) => return push_position(positions, record),
+            FoldedRecords::Configs(configs) => return push_config(configs, record),
+            FoldedRecords::Statuses(statuses) => return push_status(statuses, record),
         };
-        if let Err(error) = taken {
+        if let Err(error) = decoded {
             self.undecodable += 1;
             self.first_error.get_or_insert_with(|| format!("record at offset {}: {error}", record.offset));
         }
@@ -265,7 +250,7 @@ impl InternalTopicContent {
     /// Describes the records that could not be decoded. A heartbeats topic with other content is an ordinary user
     /// topic, so it has no such problem.
     pub(crate) fn decoding_problem(&self) -> Option<String> {
-        if matches!(self.folded, Folded::Heartbeats(_)) {
+        if matches!(self.folded, FoldedRecords::Heartbeats(_)) {
             return None;
         }
         let error = self.first_error.as_ref()?;
@@ -273,8 +258,8 @@ impl InternalTopicContent {
     }
 }
 
-/// Sets or removes a value. A topic without partitions is removed too.
-fn put<T>(values: &mut ByPartition<T>, topic: &str, partition: i32, value: Option<T>) {
+/// Sets the value of a partition, or removes it for `None`. A topic without partitions is removed too.
+fn set_or_remove<T>(values: &mut ByPartition<T>, topic: &str, partition: i32, value: Option<T>) {
     match (values.get_mut(topic), value) {
         (Some(partitions), Some(value)) => _ = partitions.insert(partition, value),
         (None, Some(value)) => _ = values.insert(topic.to_owned(), BTreeMap::from([(partition, value)])),
@@ -290,7 +275,7 @@ fn put<T>(values: &mut ByPartition<T>, topic: &str, partition: i32, value: Optio
 
 fn push_config(configs: &mut BTreeMap<String, BTreeMap<String, String>>, record: &InternalRecord<'_>) {
     match connector_config(record.key, record.value) {
-        Some((name, Some(properties))) => _ = configs.insert(name, properties.into_iter().map(masked).collect()),
+        Some((name, Some(properties))) => _ = configs.insert(name, properties.into_iter().map(mask_property).collect()),
         Some((name, None)) => _ = configs.remove(&name),
         None => {}
     }
@@ -298,22 +283,23 @@ fn push_config(configs: &mut BTreeMap<String, BTreeMap<String, String>>, record:
 
 fn push_checkpoint(checkpoints: &mut ByGroup<CheckpointFact>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
     let ((group, topic, partition), checkpoint) = MirrorCheckpoint::decode(record.key, record.value)?;
-    let fact = |highest: Offset| {
+    let new_fact = |highest_so_far: Offset| {
         checkpoint.map(|checkpoint| CheckpointFact {
             upstream: checkpoint.upstream,
             downstream: checkpoint.downstream,
-            highest_upstream: highest.max(checkpoint.upstream),
+            highest_upstream: highest_so_far.max(checkpoint.upstream),
             timestamp: record.timestamp,
         })
     };
-    let known = checkpoints.get_mut(group).and_then(|topics| topics.get_mut(topic)?.get_mut(&partition));
-    if let Some(known) = known
-        && let Some(fact) = fact(known.highest_upstream)
+    // Update in place where possible, which spares each record an allocation of the group name.
+    let previous = checkpoints.get_mut(group).and_then(|topics| topics.get_mut(topic)?.get_mut(&partition));
+    if let Some(previous) = previous
+        && let Some(fact) = new_fact(previous.highest_upstream)
     {
-        *known = fact;
+        *previous = fact;
         return Ok(());
     }
-    put(checkpoints.entry(group.to_owned()).or_default(), topic, partition, fact(Offset(i64::MIN)));
+    set_or_remove(checkpoints.entry(group.to_owned()).or_default(), topic, partition, new_fact(Offset(i64::MIN)));
     Ok(())
 }
 
@@ -321,8 +307,7 @@ fn push_heartbeat(heartbeats: &mut Vec<HeartbeatFact>, record: &InternalRecord<'
     let Some(beat) = MirrorHeartbeat::decode(record.key, record.value)? else {
         return Ok(());
     };
-    let known = heartbeats.iter_mut().find(|fact| fact.source == beat.source && fact.target == beat.target);
-    match known {
+    match heartbeats.iter_mut().find(|fact| fact.source == beat.source && fact.target == beat.target) {
         Some(fact) => fact.timestamp = beat.timestamp,
         None => heartbeats.push(HeartbeatFact {
             source: beat.source.to_owned(),
@@ -344,7 +329,7 @@ fn push_position(positions: &mut ByGroup<PositionFact>, record: &InternalRecord<
         timestamp: record.timestamp,
     });
     let topics = positions.entry(position.cluster).or_default();
-    put(topics, &position.topic, position.partition, fact);
+    set_or_remove(topics, &position.topic, position.partition, fact);
 }
 
 fn push_status(statuses: &mut Vec<StatusFact>, record: &InternalRecord<'_>) {
@@ -352,23 +337,23 @@ fn push_status(statuses: &mut Vec<StatusFact>, record: &InternalRecord<'_>) {
     let Some((connector, task, status)) = connect_status(record.key, record.value) else {
         return;
     };
-    let is_same = |fact: &StatusFact| fact.connector == connector && fact.task == task;
+    let is_same_task = |fact: &StatusFact| fact.connector == connector && fact.task == task;
     let Some(status) = status else {
-        return statuses.retain(|fact| !is_same(fact));
+        return statuses.retain(|fact| !is_same_task(fact));
     };
-    let known = statuses.iter_mut().find(|fact| is_same(fact));
+    let previous = statuses.iter_mut().find(|fact| is_same_task(fact));
     let fact = StatusFact {
         connector,
         task,
         state: status.state,
-        cause: status.trace.as_deref().and_then(last_cause),
+        cause: status.trace.as_deref().and_then(innermost_exception),
         worker_id: status.worker_id,
         // A restart's record has no version.
-        version: status.version.or_else(|| known.as_ref()?.version.clone()),
+        version: status.version.or_else(|| previous.as_ref()?.version.clone()),
         timestamp: record.timestamp,
     };
-    match known {
-        Some(known) => *known = fact,
+    match previous {
+        Some(previous) => *previous = fact,
         None => statuses.push(fact),
     }
 }
@@ -378,29 +363,29 @@ fn push_group(groups: &mut BTreeMap<String, GroupFacts>, record: &InternalRecord
     let key = GroupRecordKey::decode(record.key)?;
     match key {
         GroupRecordKey::Commit { group, topic, partition } => {
-            let fact = record.value.map(|value| commit(value, record)).transpose()?;
-            let commits = &mut facts_of(groups, group).commits;
-            let known = commits.get(topic).and_then(|partitions| partitions.get(&partition));
-            if known.is_none_or(|known| known.record_offset <= record.offset) {
-                put(commits, topic, partition, fact);
+            let fact = record.value.map(|value| decode_commit(value, record)).transpose()?;
+            let commits = &mut group_entry(groups, group).commits;
+            let previous = commits.get(topic).and_then(|partitions| partitions.get(&partition));
+            if previous.is_none_or(|previous| previous.record_offset <= record.offset) {
+                set_or_remove(commits, topic, partition, fact);
             }
         }
         GroupRecordKey::Classic { group } if let Some(value) = record.value => {
             let value = ClassicGroupValue::decode(value)?;
-            let facts = facts_of(groups, group);
+            let facts = group_entry(groups, group);
             facts.protocol_type = Some(value.protocol_type.to_owned());
             facts.members = value.members.into_iter().map(str::to_owned).collect();
             facts.state_timestamp = value.current_state_timestamp;
         }
         GroupRecordKey::Consumer { group } if record.value.is_some() => {
-            let facts = facts_of(groups, group);
+            let facts = group_entry(groups, group);
             facts.protocol_type = Some("consumer".to_owned());
             facts.state_timestamp = Some(record.timestamp);
         }
-        GroupRecordKey::Classic { group } | GroupRecordKey::Consumer { group } => forget(groups, group),
+        GroupRecordKey::Classic { group } | GroupRecordKey::Consumer { group } => clear_deleted_group(groups, group),
         GroupRecordKey::Member { group, member } => {
-            let members = &mut facts_of(groups, group).members;
-            members.retain(|known| known != member);
+            let members = &mut group_entry(groups, group).members;
+            members.retain(|other| other != member);
             if record.value.is_some() {
                 members.push(member.to_owned());
             }
@@ -415,12 +400,12 @@ fn push_group(groups: &mut BTreeMap<String, GroupFacts>, record: &InternalRecord
     Ok(())
 }
 
-fn facts_of<'a>(groups: &'a mut BTreeMap<String, GroupFacts>, group: &str) -> &'a mut GroupFacts {
+fn group_entry<'a>(groups: &'a mut BTreeMap<String, GroupFacts>, group: &str) -> &'a mut GroupFacts {
     groups.entry(group.to_owned()).or_default()
 }
 
-/// Clears a deleted group but keeps its commits, which have their own tombstones.
-fn forget(groups: &mut BTreeMap<String, GroupFacts>, group: &str) {
+/// Keeps the commits of the group, which have their own tombstones.
+fn clear_deleted_group(groups: &mut BTreeMap<String, GroupFacts>, group: &str) {
     if let Some(facts) = groups.get_mut(group) {
         facts.protocol_type = None;
         facts.members.clear();
@@ -428,7 +413,7 @@ fn forget(groups: &mut BTreeMap<String, GroupFacts>, group: &str) {
     }
 }
 
-fn commit(value: &[u8], record: &InternalRecord<'_>) -> Result<CommitFact, FormatError> {
+fn decode_commit(value: &[u8], record: &InternalRecord<'_>) -> Result<CommitFact, FormatError> {
     let value = OffsetCommitValue::decode(value)?;
     Ok(CommitFact {
         offset: value.offset,
@@ -469,22 +454,22 @@ mod tests {
             ("orders", None),
             ("checkpoints", None),
         ] {
-            assert_eq!(InternalTopic::of(name), topic, "{name}");
+            assert_eq!(InternalTopic::from_name(name), topic, "{name}");
         }
     }
 
     #[test]
     fn the_later_commit_record_wins_in_any_order() {
-        let mut content = InternalTopicContent::new(InternalTopic::Groups, Thinning::Cursor);
+        let mut content = InternalTopicContent::new(InternalTopic::Groups, SyncThinning::Cursor);
         let key = hex("0001000167000174" /* g, t */);
         let key = [key, vec![0, 0, 0, 0]].concat();
         push(&mut content, 7, &key, Some(&commit(70)));
         // An earlier record whose transaction ended later.
         push(&mut content, 3, &key, Some(&commit(30)));
-        let Folded::Groups(groups) = &content.folded else { panic!() };
+        let FoldedRecords::Groups(groups) = &content.folded else { panic!() };
         assert_eq!(groups["g"].commits["t"][&0].offset, Offset(70));
         push(&mut content, 8, &key, None);
-        let Folded::Groups(groups) = &content.folded else { panic!() };
+        let FoldedRecords::Groups(groups) = &content.folded else { panic!() };
         assert!(groups.is_empty());
         push(&mut content, 9, &key, Some(&[0, 9]));
         assert_eq!(content.undecodable, 1);
@@ -493,22 +478,22 @@ mod tests {
 
     #[test]
     fn the_last_cause_of_a_trace_is_reported() {
-        let mut content = InternalTopicContent::new(InternalTopic::Statuses, Thinning::Cursor);
+        let mut content = InternalTopicContent::new(InternalTopic::Statuses, SyncThinning::Cursor);
         let running = br#"{"state":"RUNNING","trace":null,"worker_id":"w","version":"4.3.1"}"#;
         let failed = br#"{"state":"FAILED","trace":"A: x\n\tat y\nCaused by: B: z\nCaused by: C: too large\n\tat q","worker_id":"w","version":null}"#;
         push(&mut content, 0, b"status-task-c-0", Some(running));
         push(&mut content, 1, b"status-task-c-0", Some(failed));
-        let Folded::Statuses(statuses) = &content.folded else { panic!() };
+        let FoldedRecords::Statuses(statuses) = &content.folded else { panic!() };
         assert_eq!(statuses[0].cause.as_deref(), Some("C: too large"));
         assert_eq!(statuses[0].version.as_deref(), Some("4.3.1"));
     }
 
     #[test]
     fn secrets_are_hidden() {
-        let mut content = InternalTopicContent::new(InternalTopic::Configs, Thinning::Cursor);
+        let mut content = InternalTopicContent::new(InternalTopic::Configs, SyncThinning::Cursor);
         let value = br#"{"properties":{"source.cluster.sasl.jaas.config":"x","topics":"t"}}"#;
         push(&mut content, 0, b"connector-c", Some(value));
-        let Folded::Configs(configs) = &content.folded else { panic!() };
+        let FoldedRecords::Configs(configs) = &content.folded else { panic!() };
         assert_eq!(configs["c"]["source.cluster.sasl.jaas.config"], "[hidden]");
         assert_eq!(configs["c"]["topics"], "t");
     }

@@ -1,10 +1,9 @@
-//! Lists what to read about a flow's copying once the flows are known, and holds the evidence that comes back. A *flow*
-//! copies one cluster to another, and a *remote partition* is a copy on the target.
+//! Lists the details to read about MirrorMaker 2's copies once its flows (`SOURCE->TARGET`) are known, and holds the
+//! evidence that comes back.
 //!
 //! On the source, krescue reads the first record that is not copied yet. On the target, it reads the batches of each
-//! remote partition to find producers other than MirrorMaker 2. A *sync* pairs a record's offsets on the source
-//! (upstream) and the target (downstream). An *excess* is more offsets between two syncs on the target than on the
-//! source.
+//! copy, or *remote partition*, to find other producers. A *sync* pairs a record's offsets on the source (upstream) and
+//! the target (downstream). An *excess* is more offsets between two syncs on the target than on the source.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,17 +28,14 @@ pub struct CopyFact {
     /// The analysis of each excess, by the target offset of the sync that shows it.
     pub excesses: BTreeMap<i64, ExcessFact>,
     /// The comparison with the source's records; `None` if there was none.
-    pub unlike: Option<UnlikeFact>,
+    pub unlike: Option<SourceComparison>,
 }
 
-/// The range that a producer with an id wrote to a remote partition.
+/// The offsets, inclusive, that a producer with an id wrote, and the time of its last batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyProducer {
-    /// The first offset of its first batch.
     pub first_offset: Offset,
-    /// The last offset of its last batch.
     pub last_offset: Offset,
-    /// The timestamp of its last batch.
     pub last_timestamp: Timestamp,
 }
 
@@ -54,7 +50,7 @@ pub struct ExcessFact {
 
 /// The comparison of a remote partition's records with the source's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UnlikeFact {
+pub struct SourceComparison {
     pub compared: u64,
     /// The number without a source record of the same timestamp, key and value.
     pub unlike: u64,
@@ -81,7 +77,7 @@ pub(crate) struct CopyInspectionRequest {
     /// The pairs of consecutive syncs that show an excess.
     pub excesses: Vec<(SyncPair, SyncPair)>,
     /// The inclusive range of target offsets that can be compared with the source.
-    pub comparable: Option<(Offset, Offset)>,
+    pub comparable_range: Option<(Offset, Offset)>,
 }
 
 /// Returns the remote partitions of all active flows, with the ranges to inspect.
@@ -89,7 +85,7 @@ pub(crate) fn copy_inspection_requests(facts: &MirrorFacts, flows: &[Flow]) -> V
     let mut requests = vec![];
     for flow in flows.iter().filter(|flow| flow.state == FlowState::Active) {
         for lag in flow_status(facts, flow).partitions {
-            let (Some(remote), Some(_)) = (&lag.remote_topic, lag.target) else {
+            let (Some(remote), Some(_)) = (&lag.remote_topic, lag.target_range) else {
                 continue;
             };
             let syncs = partition_syncs(facts, flow, &lag.topic, lag.partition).flatten();
@@ -99,7 +95,7 @@ pub(crate) fn copy_inspection_requests(facts: &MirrorFacts, flows: &[Flow]) -> V
                 source: (flow.name.source.clone(), TopicPartition::new(lag.topic.clone(), lag.partition)),
                 target: (flow.name.target.clone(), TopicPartition::new(remote.clone(), lag.partition)),
                 excesses: excesses.map(|event| (event.before, event.after)).collect(),
-                comparable: syncs.and_then(|syncs| comparable(facts, flow, &lag, syncs)),
+                comparable_range: syncs.and_then(|syncs| comparable_range(facts, flow, &lag, syncs)),
             });
         }
     }
@@ -107,13 +103,13 @@ pub(crate) fn copy_inspection_requests(facts: &MirrorFacts, flows: &[Flow]) -> V
 }
 
 /// Returns the range of a remote partition whose originals are still on the source.
-fn comparable(
+fn comparable_range(
     facts: &MirrorFacts,
     flow: &Flow,
     lag: &PartitionLag,
     syncs: &PartitionSyncs,
 ) -> Option<(Offset, Offset)> {
-    let (start, end) = lag.source?;
+    let (start, end) = lag.source_range?;
     let source = facts.clusters.get(&flow.name.source)?;
     let target = facts.clusters.get(&flow.name.target)?;
     let remote = lag.remote_topic.as_deref()?;
@@ -121,24 +117,27 @@ fn comparable(
     let is_recreation = |event: &SyncEvent| {
         event.kind == SyncEventKind::UpstreamRewind && (event.after.upstream < start || event.after.upstream.0 == 0)
     };
-    let lost = syncs.last.upstream >= end || syncs.events.iter().any(is_recreation);
-    let lacks = |setting: Option<&str>, word: &str| setting.is_none_or(|value| !value.contains(word));
+    let originals_are_lost = syncs.last.upstream >= end || syncs.events.iter().any(is_recreation);
+    let contains = |setting: Option<&str>, word: &str| setting.is_some_and(|value| value.contains(word));
     // Compaction removes single records. Transforms and `LogAppendTime` change them.
-    let same = source.metadata.is_some()
-        && lacks(source.topic_setting(&lag.topic, "cleanup.policy"), "compact")
-        && lacks(target.topic_setting(remote, "message.timestamp.type"), "LogAppendTime")
-        && flow.value("transforms").is_none_or(str::is_empty);
+    let records_may_differ = source.metadata.is_none()
+        || contains(source.effective_topic_setting(&lag.topic, "cleanup.policy"), "compact")
+        || contains(target.effective_topic_setting(remote, "message.timestamp.type"), "LogAppendTime")
+        || flow.setting("transforms").is_some_and(|transforms| !transforms.is_empty());
+    if originals_are_lost || records_may_differ {
+        return None;
+    }
     let first = syncs.history.iter().find(|pair| pair.upstream >= start)?;
-    (same && !lost).then_some((first.downstream, syncs.last.downstream))
+    Some((first.downstream, syncs.last.downstream))
 }
 
 /// The details to read from one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct DetailRequest {
     /// Partitions with records that are not copied, and the first offset of those.
-    pub uncopied: BTreeMap<TopicPartition, Offset>,
-    /// The remote partitions, which only MirrorMaker 2 should write to.
-    pub copies: Vec<TopicPartition>,
+    pub first_uncopied: BTreeMap<TopicPartition, Offset>,
+    /// The copies on this cluster, which only MirrorMaker 2 should write to.
+    pub remote_partitions: Vec<TopicPartition>,
 }
 
 /// Returns the details to read from each cluster, by alias.
@@ -150,18 +149,18 @@ pub fn detail_requests(facts: &MirrorFacts, flows: &[Flow]) -> BTreeMap<String, 
             requests.entry(alias.clone()).or_default();
         }
         for lag in flow_status(facts, flow).partitions {
-            let (start, end) = lag.source.unwrap_or((Offset::ZERO, Offset::ZERO));
-            let first = lag.copied.map_or(start, |copied| copied.plus(1).max(start));
-            if first < end {
+            let (start, end) = lag.source_range.unwrap_or((Offset::ZERO, Offset::ZERO));
+            let first_uncopied = lag.last_copied.map_or(start, |copied| copied.plus(1).max(start));
+            if first_uncopied < end {
                 let request = requests.entry(flow.name.source.clone()).or_default();
                 let partition = TopicPartition::new(lag.topic.clone(), lag.partition);
                 // Of two flows, the one with the larger lag wins.
-                let known = request.uncopied.entry(partition).or_insert(first);
-                *known = (*known).min(first);
+                let earliest = request.first_uncopied.entry(partition).or_insert(first_uncopied);
+                *earliest = (*earliest).min(first_uncopied);
             }
-            if let (Some(remote), Some(_)) = (lag.remote_topic, lag.target) {
+            if let (Some(remote), Some(_)) = (lag.remote_topic, lag.target_range) {
                 let request = requests.entry(flow.name.target.clone()).or_default();
-                request.copies.push(TopicPartition::new(remote, lag.partition));
+                request.remote_partitions.push(TopicPartition::new(remote, lag.partition));
             }
         }
     }

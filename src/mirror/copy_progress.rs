@@ -9,72 +9,77 @@
 use std::collections::BTreeSet;
 
 use super::content::{ByPartition, InternalTopic};
-use super::facts::{MirrorClusterFacts, MissingPartition};
+use super::facts::{MirrorClusterFacts, UnreadInternalPartition};
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowState, SyncsLocation};
-use super::known_flows::{NEWEST_KNOWN, OwnTopic, flows_of_connectors, own_topic, version_of};
+use super::known_flows::{
+    AliasedTopicKind, NEWEST_KNOWN_VERSION, flows_of_connectors, mirror_maker_version, parse_aliased_topic,
+};
 use super::policy::ReplicationPolicy;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
-/// The progress of one mirror.
+/// How far one mirror has copied the topics of this cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct CopiedTo {
+pub(crate) struct MirrorProgress {
     /// The target's alias, from the name of the offset syncs topic.
-    pub mirror: String,
+    pub target_alias: String,
     /// The last offset of each partition that is certainly copied. More may be, because not every record has a sync.
-    pub partitions: ByPartition<Offset>,
-    /// When its newest sync was written.
-    pub last_sync: Option<Timestamp>,
+    pub last_copied: ByPartition<Offset>,
+    pub last_sync_at: Option<Timestamp>,
 }
 
-impl CopiedTo {
+impl MirrorProgress {
     /// Returns the last offset of `partition` that is certainly copied. The result is `Some(None)` if only other
     /// partitions of the topic have syncs, and `None` if the topic has none.
     #[expect(clippy::option_option, reason = "the topic or only the partition can lack syncs")]
-    pub(crate) fn copied(&self, partition: &TopicPartition) -> Option<Option<Offset>> {
-        let topic = self.partitions.get(&partition.topic)?;
+    pub(crate) fn last_copied_offset(&self, partition: &TopicPartition) -> Option<Option<Offset>> {
+        let topic = self.last_copied.get(&partition.topic)?;
         Some(topic.get(&partition.partition).copied())
     }
 }
 
-/// Returns whether [`copied_to`] needs the content of `topic`.
-pub(crate) fn records_copy_progress(topic: &str) -> bool {
-    matches!(InternalTopic::of(topic), Some(InternalTopic::OffsetSyncs | InternalTopic::Configs))
+/// Returns whether `topic` must be read to find the mirrors and their progress.
+pub(crate) fn is_progress_topic(topic: &str) -> bool {
+    matches!(InternalTopic::from_name(topic), Some(InternalTopic::OffsetSyncs | InternalTopic::Configs))
 }
 
 /// Returns the mirrors that store their offset syncs on this cluster. See [`hidden_mirrors`] for the others.
-pub(crate) fn copied_to(facts: &MirrorClusterFacts) -> Vec<CopiedTo> {
-    let mut all = vec![];
-    for name in facts.topics() {
-        let mirror = alias(name);
+pub(crate) fn mirror_progress(facts: &MirrorClusterFacts) -> Vec<MirrorProgress> {
+    let mut mirrors = vec![];
+    for name in facts.topic_names() {
+        let mirror = syncs_topic_alias(name);
         if let Some(syncs) = facts.offset_syncs(name)
-            && !is_a_source(facts, mirror)
+            && !stores_incoming_syncs(facts, mirror)
         {
-            let mut partitions = ByPartition::new();
+            let mut last_copied = ByPartition::new();
             for (topic, of_topic) in &syncs.partitions {
                 let last = of_topic.iter().map(|(partition, syncs)| (*partition, syncs.last.upstream));
-                partitions.insert(topic.clone(), last.collect());
+                last_copied.insert(topic.clone(), last.collect());
             }
-            all.push(CopiedTo { mirror: mirror.to_owned(), partitions, last_sync: syncs.newest() });
+            mirrors.push(MirrorProgress {
+                target_alias: mirror.to_owned(),
+                last_copied,
+                last_sync_at: syncs.newest_timestamp(),
+            });
         }
     }
-    all
+    mirrors
 }
 
 /// Returns the offset syncs topics that exist but were not read, so that their mirrors' progress is unknown. Syncs
 /// about another cluster's topics are excluded.
-pub(crate) fn unread_syncs(facts: &MirrorClusterFacts) -> Vec<MissingPartition> {
-    let mut missing = facts.missing();
+pub(crate) fn unread_syncs_topics(facts: &MirrorClusterFacts) -> Vec<UnreadInternalPartition> {
+    let mut missing = facts.unread_internal_partitions();
     missing.retain(|absent| {
-        InternalTopic::of(&absent.topic) == Some(InternalTopic::OffsetSyncs)
+        InternalTopic::from_name(&absent.topic) == Some(InternalTopic::OffsetSyncs)
             && absent.partition == 0
-            && !is_a_source(facts, alias(&absent.topic))
+            && !stores_incoming_syncs(facts, syncs_topic_alias(&absent.topic))
     });
     missing
 }
 
-/// Returns the alias in the name of an offset syncs topic, with any separator.
-fn alias(name: &str) -> &str {
+/// Returns the cluster alias in the name of an offset syncs topic, with any separator.
+fn syncs_topic_alias(name: &str) -> &str {
     let rest = name.strip_prefix("mm2-offset-syncs").unwrap_or(name);
     let rest = rest.strip_suffix("internal").unwrap_or(rest);
     rest.trim_matches(|character: char| !character.is_alphanumeric())
@@ -82,7 +87,7 @@ fn alias(name: &str) -> &str {
 
 /// Returns whether a flow from `alias` stores its syncs on this cluster, its target. Those syncs describe the other
 /// cluster's topics.
-fn is_a_source(facts: &MirrorClusterFacts, alias: &str) -> bool {
+fn stores_incoming_syncs(facts: &MirrorClusterFacts, alias: &str) -> bool {
     facts.connectors().iter().any(|(_, _, config)| {
         let value = |key: &str| config.get(key).map(|text| text.trim());
         value("source.cluster.alias") == Some(alias)
@@ -93,14 +98,12 @@ fn is_a_source(facts: &MirrorClusterFacts, alias: &str) -> bool {
 /// A possible mirror whose offset syncs are not on this cluster.
 #[derive(Debug, Clone)]
 pub(crate) struct HiddenMirror {
-    /// The other cluster's alias.
-    pub mirror: String,
-    pub why: MirrorEvidence,
+    pub target_alias: String,
+    pub evidence: MirrorEvidence,
     /// The flow from the other cluster to this one, if it is known.
-    back: Option<Flow>,
+    incoming_flow: Option<Flow>,
 }
 
-/// The evidence for a possible mirror.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MirrorEvidence {
     /// The incoming flow stores its syncs on its target, so an outgoing flow may do the same.
@@ -113,8 +116,8 @@ pub(crate) enum MirrorEvidence {
 
 impl std::fmt::Display for HiddenMirror {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let mirror = &self.mirror;
-        match &self.why {
+        let mirror = &self.target_alias;
+        match &self.evidence {
             MirrorEvidence::SyncsOnTarget => write!(
                 f,
                 "the flow from {mirror} has offset-syncs.topic.location=target, so a flow to \
@@ -138,72 +141,75 @@ impl HiddenMirror {
     /// Returns whether a flow to the mirror could copy `topic`. Internal topics and topics that came from there are
     /// excluded.
     pub(crate) fn may_copy(&self, topic: &str) -> bool {
-        let Some(back) = &self.back else {
-            return may_copy(&default_policy(), topic, &self.mirror);
+        let Some(incoming) = &self.incoming_flow else {
+            return policy_allows_copy(
+                &ReplicationPolicy::default_for_version(NEWEST_KNOWN_VERSION),
+                topic,
+                &self.target_alias,
+            );
         };
         // Under the identity policy, an incoming topic cannot also go out: it would be copied in an endless loop.
-        let comes_from_there = back.policy.keeps_names()
-            && back.state == FlowState::Active
-            && back.filter_topic(topic) == FilterResult::Yes;
-        !comes_from_there && may_copy(&back.policy, topic, &self.mirror)
+        let comes_from_there = incoming.policy.keeps_topic_names()
+            && incoming.state == FlowState::Active
+            && incoming.filter_topic(topic) == FilterResult::Included;
+        !comes_from_there && policy_allows_copy(&incoming.policy, topic, &self.target_alias)
     }
 }
 
-fn may_copy(policy: &ReplicationPolicy, topic: &str, target: &str) -> bool {
+fn policy_allows_copy(policy: &ReplicationPolicy, topic: &str, target: &str) -> bool {
     // Under the identity policy, every topic appears to come from the source.
-    is_data(policy, topic) && (policy.keeps_names() || !policy.is_cycle(topic, target))
+    is_user_data(policy, topic) && (policy.keeps_topic_names() || !policy.is_cycle(topic, target))
 }
 
-fn is_data(policy: &ReplicationPolicy, topic: &str) -> bool {
+fn is_user_data(policy: &ReplicationPolicy, topic: &str) -> bool {
     !policy.is_internal(topic) && !policy.is_heartbeats(topic)
-}
-
-fn default_policy() -> ReplicationPolicy {
-    ReplicationPolicy::default_of(NEWEST_KNOWN)
 }
 
 /// Returns whether any flow could copy `topic` under the default policy.
 pub(crate) fn may_be_mirrored(topic: &str) -> bool {
-    is_data(&default_policy(), topic)
+    is_user_data(&ReplicationPolicy::default_for_version(NEWEST_KNOWN_VERSION), topic)
 }
 
 /// Returns whether the topic's name indicates a MirrorMaker 2 that may copy from this cluster.
-pub(crate) fn shows_a_mirror(topic: &str) -> bool {
-    let kind = own_topic(topic).map(|(_, kind)| kind);
-    matches!(kind, Some(OwnTopic::OffsetSyncs | OwnTopic::Configs))
+pub(crate) fn indicates_mirror(topic: &str) -> bool {
+    let kind = parse_aliased_topic(topic).map(|(_, kind)| kind);
+    matches!(kind, Some(AliasedTopicKind::OffsetSyncs | AliasedTopicKind::Configs))
 }
 
 /// Returns the possible mirrors that have no offset syncs on this cluster. It uses the topics that
-/// [`records_copy_progress`] selects.
+/// [`is_progress_topic`] selects.
 pub(crate) fn hidden_mirrors(facts: &MirrorClusterFacts) -> Vec<HiddenMirror> {
-    let mut with_syncs: BTreeSet<String> = copied_to(facts).into_iter().map(|copied| copied.mirror).collect();
-    for missing in unread_syncs(facts) {
-        with_syncs.extend(own_topic(&missing.topic).map(|(alias, _)| alias.to_owned()));
+    let mut mirrors_with_syncs: BTreeSet<String> =
+        mirror_progress(facts).into_iter().map(|copied| copied.target_alias).collect();
+    for missing in unread_syncs_topics(facts) {
+        mirrors_with_syncs.extend(parse_aliased_topic(&missing.topic).map(|(alias, _)| alias.to_owned()));
     }
-    let (version, _) = version_of(Some(facts), None);
-    let back = flows_of_connectors(facts, version);
+    let (version, _) = mirror_maker_version(Some(facts), None);
+    let incoming_flows = flows_of_connectors(facts, version);
     let brings_data = |flow: &Flow| flow.state != FlowState::HeartbeatOnly;
-    let only_heartbeats = with_syncs.is_empty() && !back.iter().any(brings_data);
+    let only_heartbeats = mirrors_with_syncs.is_empty() && !incoming_flows.iter().any(brings_data);
     let mut hidden = vec![];
-    for topic in facts.topics() {
-        let Some((alias, OwnTopic::Configs)) = own_topic(topic) else {
+    for topic in facts.topic_names() {
+        let Some((alias, AliasedTopicKind::Configs)) = parse_aliased_topic(topic) else {
             continue;
         };
-        let is_known = |flow: &Flow| flow.name.source == alias;
-        if !with_syncs.contains(alias) && !back.iter().any(is_known) {
-            let why = MirrorEvidence::ConfigsUnknown(topic.to_owned());
-            hidden.push(HiddenMirror { mirror: alias.to_owned(), why, back: None });
+        let comes_from_alias = |flow: &Flow| flow.name.source == alias;
+        if !mirrors_with_syncs.contains(alias) && !incoming_flows.iter().any(comes_from_alias) {
+            let evidence = MirrorEvidence::ConfigsUnknown(topic.to_owned());
+            hidden.push(HiddenMirror { target_alias: alias.to_owned(), evidence, incoming_flow: None });
         }
     }
-    for flow in back {
-        let mirror = flow.name.source.clone();
-        let why = match flow.syncs_location {
-            _ if with_syncs.contains(&mirror) => continue,
+    for flow in incoming_flows {
+        let target_alias = flow.name.source.clone();
+        if mirrors_with_syncs.contains(&target_alias) {
+            continue;
+        }
+        let evidence = match flow.syncs_location {
             SyncsLocation::Target => MirrorEvidence::SyncsOnTarget,
             SyncsLocation::Source if only_heartbeats => MirrorEvidence::HeartbeatsOnly,
             SyncsLocation::Source => continue,
         };
-        hidden.push(HiddenMirror { mirror, why, back: Some(flow) });
+        hidden.push(HiddenMirror { target_alias, evidence, incoming_flow: Some(flow) });
     }
     hidden
 }
@@ -214,13 +220,13 @@ mod tests {
 
     use super::*;
     use crate::format::mirror_record::OffsetSync;
-    use crate::mirror::content::Folded;
+    use crate::mirror::content::FoldedRecords;
     use crate::mirror::facts::{MirrorClusterMetadata, TopicMetadata};
     use crate::mirror::syncs::SyncsFacts;
-    use crate::mirror::{InternalRecord, InternalTopicContent, MirrorLogFacts, Thinning};
+    use crate::mirror::{InternalRecord, InternalTopicContent, MirrorLogFacts, SyncThinning};
 
-    fn log(topic: InternalTopic, folded: Folded) -> MirrorLogFacts {
-        let mut content = InternalTopicContent::new(topic, Thinning::default());
+    fn log(topic: InternalTopic, folded: FoldedRecords) -> MirrorLogFacts {
+        let mut content = InternalTopicContent::new(topic, SyncThinning::default());
         content.folded = folded;
         MirrorLogFacts {
             host: String::new(),
@@ -233,26 +239,26 @@ mod tests {
         }
     }
 
-    fn syncs(pairs: &[(&str, i32, i64)]) -> Folded {
-        let mut syncs = SyncsFacts::new(Thinning::default());
+    fn syncs(pairs: &[(&str, i32, i64)]) -> FoldedRecords {
+        let mut syncs = SyncsFacts::new(SyncThinning::default());
         for ((topic, partition, upstream), at) in pairs.iter().zip(0..) {
             let sync =
                 OffsetSync { topic, partition: *partition, upstream: Offset(*upstream), downstream: Offset(*upstream) };
             let record = InternalRecord { offset: Offset(at), timestamp: Timestamp(1000 + at), key: &[], value: None };
             syncs.push(topic, *partition, Some(sync), &record);
         }
-        Folded::OffsetSyncs(syncs)
+        FoldedRecords::OffsetSyncs(syncs)
     }
 
     #[test]
     fn the_last_sync_of_each_partition_is_copied_for_certain() {
         let mut facts = MirrorClusterFacts::default();
         let pairs = [("orders", 0, 7), ("orders", 0, 19), ("clicks", 2, 3)];
-        facts.put("mm2-offset-syncs.west.internal", 0, log(InternalTopic::OffsetSyncs, syncs(&pairs)));
-        let all = copied_to(&facts);
+        facts.add_replica("mm2-offset-syncs.west.internal", 0, log(InternalTopic::OffsetSyncs, syncs(&pairs)));
+        let all = mirror_progress(&facts);
         assert_eq!(all.len(), 1);
-        assert_eq!(all[0].mirror, "west");
-        assert_eq!(all[0].last_sync, Some(Timestamp(1002)));
+        assert_eq!(all[0].target_alias, "west");
+        assert_eq!(all[0].last_sync_at, Some(Timestamp(1002)));
         for (topic, partition, copied) in [
             ("orders", 0, Some(Some(Offset(19)))),
             ("orders", 1, Some(None)),
@@ -260,22 +266,30 @@ mod tests {
             ("never", 0, None),
         ] {
             let of = TopicPartition::new(topic, partition);
-            assert_eq!(all[0].copied(&of), copied, "{of}");
+            assert_eq!(all[0].last_copied_offset(&of), copied, "{of}");
         }
     }
 
     #[test]
     fn syncs_of_another_clusters_topics_say_nothing_of_this_one() {
         let mut facts = MirrorClusterFacts::default();
-        facts.put("mm2-offset-syncs.east.internal", 0, log(InternalTopic::OffsetSyncs, syncs(&[("orders", 0, 7)])));
+        facts.add_replica(
+            "mm2-offset-syncs.east.internal",
+            0,
+            log(InternalTopic::OffsetSyncs, syncs(&[("orders", 0, 7)])),
+        );
         let config = BTreeMap::from([
             ("source.cluster.alias".to_owned(), "east".to_owned()),
             ("offset-syncs.topic.location".to_owned(), "Target ".to_owned()),
         ]);
         let connectors = BTreeMap::from([("MirrorSourceConnector".to_owned(), config)]);
-        assert_eq!(copied_to(&facts).len(), 1);
-        facts.put("mm2-configs.east.internal", 0, log(InternalTopic::Configs, Folded::Configs(connectors)));
-        assert_eq!(copied_to(&facts), []);
+        assert_eq!(mirror_progress(&facts).len(), 1);
+        facts.add_replica(
+            "mm2-configs.east.internal",
+            0,
+            log(InternalTopic::Configs, FoldedRecords::Configs(connectors)),
+        );
+        assert_eq!(mirror_progress(&facts), []);
     }
 
     #[test]
@@ -287,9 +301,9 @@ mod tests {
             topics: BTreeMap::from([(name.to_owned(), topic)]),
             ..MirrorClusterMetadata::default()
         });
-        assert_eq!(unread_syncs(&facts)[0].brokers, [2, 3]);
-        facts.put(name, 0, log(InternalTopic::OffsetSyncs, syncs(&[])));
-        assert_eq!(unread_syncs(&facts), []);
+        assert_eq!(unread_syncs_topics(&facts)[0].brokers, [2, 3]);
+        facts.add_replica(name, 0, log(InternalTopic::OffsetSyncs, syncs(&[])));
+        assert_eq!(unread_syncs_topics(&facts), []);
     }
 
     #[test]
@@ -299,7 +313,7 @@ mod tests {
             "mm2-offset-syncs_us-west_internal",
             "mm2-offset-syncs__us-west__internal",
         ] {
-            assert_eq!(alias(name), "us-west", "{name}");
+            assert_eq!(syncs_topic_alias(name), "us-west", "{name}");
         }
     }
 
@@ -312,19 +326,19 @@ mod tests {
         let config = own.iter().chain(keys);
         let config = config.map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
         let connectors = BTreeMap::from([("MirrorSourceConnector".to_owned(), config.collect())]);
-        let folded = log(InternalTopic::Configs, Folded::Configs(connectors));
-        facts.put(&format!("mm2-configs.{source}.internal"), 0, folded);
+        let folded = log(InternalTopic::Configs, FoldedRecords::Configs(connectors));
+        facts.add_replica(&format!("mm2-configs.{source}.internal"), 0, folded);
     }
 
     fn put_syncs(facts: &mut MirrorClusterFacts, alias: &str) {
-        let empty = Folded::OffsetSyncs(SyncsFacts::new(Thinning::default()));
+        let empty = FoldedRecords::OffsetSyncs(SyncsFacts::new(SyncThinning::default()));
         let folded = log(InternalTopic::OffsetSyncs, empty);
-        facts.put(&format!("mm2-offset-syncs.{alias}.internal"), 0, folded);
+        facts.add_replica(&format!("mm2-offset-syncs.{alias}.internal"), 0, folded);
     }
 
     fn evidence(facts: &MirrorClusterFacts) -> Vec<(String, MirrorEvidence)> {
         let hidden = hidden_mirrors(facts).into_iter();
-        hidden.map(|hidden| (hidden.mirror, hidden.why)).collect()
+        hidden.map(|hidden| (hidden.target_alias, hidden.evidence)).collect()
     }
 
     const OFF: (&str, &str) = ("enabled", "false");

@@ -1,5 +1,5 @@
 //! The ways to run MirrorMaker 2 and its three connectors, and how a setting is changed or a flow is stopped in each
-//! way.
+//! way. A *flow* copies one source cluster to one target.
 //!
 //! In a Connect cluster, each connector of a flow has its own configuration, and any of them may be absent.
 
@@ -9,16 +9,15 @@ use super::facts::{MirrorClusterFacts, MirrorFacts};
 use super::flow::{Flow, FlowConfigOrigin, FlowName};
 use super::properties::ConfigValue;
 
-/// The key under which a flow from a Connect or Strimzi file lists the classes of its connectors.
-pub(super) const CONNECTORS_KEY: &str = "connectors";
+/// The key that krescue adds to a flow from a Connect or Strimzi file. It lists the classes of the flow's connectors.
+pub(super) const CONNECTOR_CLASSES_KEY: &str = "connectors";
 
-/// The end of the keys under which such a flow has the status of each failed connector or task, as JSON.
-pub(super) const FAILURE_KEY: &str = "reported.failure";
+/// The suffix of the keys that krescue adds for the failed connectors and tasks in that file. Their values are JSON.
+pub(super) const FAILURE_KEY_SUFFIX: &str = "reported.failure";
 
 /// The stored configuration of a connector.
 type Config = BTreeMap<String, String>;
 
-/// The way in which a flow runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deployment {
     /// `connect-mirror-maker.sh` runs it from one properties file.
@@ -32,14 +31,15 @@ pub(super) enum Deployment {
 }
 
 impl Deployment {
-    pub(super) fn of(flow: &Flow) -> Self {
-        let is_in_connect = match &flow.origin {
+    pub(super) fn detect(flow: &Flow) -> Self {
+        let is_in_connect = match &flow.config_origin {
             FlowConfigOrigin::Defaults => return Self::Unknown,
-            FlowConfigOrigin::File(_) => flow.value(CONNECTORS_KEY).is_some(),
+            FlowConfigOrigin::File(_) => flow.setting(CONNECTOR_CLASSES_KEY).is_some(),
+            // A dedicated MirrorMaker 2 stores connectors too, in the topic `mm2-configs.ALIAS.internal`.
             FlowConfigOrigin::Connectors { topic } => !topic.starts_with("mm2-configs"),
         };
-        let name = strimzi_name(&flow.name, MirrorConnector::Source);
-        match (is_in_connect, flow.value("name") == Some(&name)) {
+        let name = strimzi_connector_name(&flow.name, MirrorConnector::Source);
+        match (is_in_connect, flow.setting("name") == Some(&name)) {
             (false, _) => Self::Dedicated,
             (true, false) => Self::Connect,
             (true, true) => Self::Strimzi,
@@ -51,8 +51,8 @@ impl Deployment {
         matches!(self, Self::Connect | Self::Strimzi)
     }
 
-    /// Returns the name of a filter. In Strimzi, a field of the mirror replaces the connector's key.
-    pub(super) fn filter(self, key: &'static str) -> &'static str {
+    /// Returns how users name the filter `key`. In Strimzi, a field of the mirror replaces the connector's key.
+    pub(super) fn filter_setting_name(self, key: &'static str) -> &'static str {
         match (self, key) {
             (Self::Strimzi, "topics") => "topicsPattern",
             (Self::Strimzi, "topics.exclude") => "topicsExcludePattern",
@@ -62,8 +62,7 @@ impl Deployment {
         }
     }
 
-    /// Returns the instruction that restarts a connector with its tasks.
-    pub(super) fn restart(self) -> &'static str {
+    pub(super) fn restart_instruction(self) -> &'static str {
         match self {
             Self::Dedicated | Self::Unknown => "restart MirrorMaker 2",
             Self::Connect => "restart the connector and its tasks with POST /connectors/NAME/restart?includeTasks=true",
@@ -71,8 +70,8 @@ impl Deployment {
         }
     }
 
-    /// Returns the instruction that stops a flow. A paused checkpoint connector would go on syncing groups.
-    pub(super) fn stop(self, flow: &FlowName) -> String {
+    /// Tells the user how to stop `flow`. Pausing is not enough: a paused checkpoint connector goes on syncing groups.
+    pub(super) fn stop_instruction(self, flow: &FlowName) -> String {
         match self {
             Self::Dedicated | Self::Unknown => {
                 format!("set {flow}.enabled = false and restart MirrorMaker 2, or stop its processes")
@@ -90,28 +89,27 @@ impl Deployment {
     }
 }
 
-/// Says how and where to set `key` in this deployment, to follow the word "set": `a->b.tasks.max = 4`.
-pub(super) fn setting(flow: &Flow, key: &str, value: impl std::fmt::Display) -> String {
-    let places = |name: fn(MirrorConnector) -> &'static str, joint: &str| {
+/// Describes how and where to set `key` for `flow`. The text follows the word "set": `a->b.tasks.max = 4`.
+pub(super) fn setting_instruction(flow: &Flow, key: &str, value: impl std::fmt::Display) -> String {
+    let connectors = |name: fn(MirrorConnector) -> &'static str, separator: &str| {
         if MirrorConnector::must_agree_on(key) {
-            [MirrorConnector::Source, MirrorConnector::Checkpoint].map(name).join(joint)
+            [MirrorConnector::Source, MirrorConnector::Checkpoint].map(name).join(separator)
         } else {
-            name(MirrorConnector::reading(key)).to_owned()
+            name(MirrorConnector::reader_of(key)).to_owned()
         }
     };
-    match Deployment::of(flow) {
+    match Deployment::detect(flow) {
         Deployment::Unknown => format!("{key} = {value}"),
         Deployment::Dedicated => format!("{}.{key} = {value}", flow.name),
         Deployment::Connect => {
-            format!("{key} = {value} in the config of the {}", places(MirrorConnector::class, " and the "))
+            format!("{key} = {value} in the config of the {}", connectors(MirrorConnector::class_name, " and the "))
         }
         Deployment::Strimzi => {
-            format!("{key}: {value} in {}.config", places(MirrorConnector::strimzi_field, ".config and "))
+            format!("{key}: {value} in {}.config", connectors(MirrorConnector::strimzi_field, ".config and "))
         }
     }
 }
 
-/// One of MirrorMaker 2's connectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum MirrorConnector {
     Source,
@@ -123,7 +121,7 @@ impl MirrorConnector {
     pub(super) const ALL: [Self; 3] = [Self::Source, Self::Checkpoint, Self::Heartbeat];
 
     /// Returns the connector's class name without its package.
-    pub(super) fn class(self) -> &'static str {
+    pub(super) fn class_name(self) -> &'static str {
         match self {
             Self::Source => "MirrorSourceConnector",
             Self::Checkpoint => "MirrorCheckpointConnector",
@@ -140,15 +138,14 @@ impl MirrorConnector {
         }
     }
 
-    /// Returns whether `config` configures a connector of this class.
     pub(super) fn is_class_of(self, config: &Config) -> bool {
         let class = config.get("connector.class");
-        class.is_some_and(|class| class.rsplit('.').next() == Some(self.class()))
+        class.is_some_and(|class| class.rsplit('.').next() == Some(self.class_name()))
     }
 
     /// Returns the connector that reads `key`. Keys that several connectors read count as the source connector's.
-    pub(super) fn reading(key: &str) -> Self {
-        const CHECKPOINT: [&str; 6] = [
+    pub(super) fn reader_of(key: &str) -> Self {
+        const CHECKPOINT_PREFIXES: [&str; 6] = [
             "groups",
             "group.filter.class",
             "emit.checkpoints.",
@@ -156,11 +153,11 @@ impl MirrorConnector {
             "refresh.groups.",
             "checkpoints.topic.",
         ];
-        const HEARTBEAT: [&str; 2] = ["emit.heartbeats.", "heartbeats.topic."];
-        let is_among = |prefixes: &[&str]| prefixes.iter().any(|prefix| key.starts_with(prefix));
-        if is_among(&CHECKPOINT) {
+        const HEARTBEAT_PREFIXES: [&str; 2] = ["emit.heartbeats.", "heartbeats.topic."];
+        let starts_with_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| key.starts_with(prefix));
+        if starts_with_any(&CHECKPOINT_PREFIXES) {
             Self::Checkpoint
-        } else if is_among(&HEARTBEAT) {
+        } else if starts_with_any(&HEARTBEAT_PREFIXES) {
             Self::Heartbeat
         } else {
             Self::Source
@@ -172,10 +169,13 @@ impl MirrorConnector {
         key.starts_with("replication.policy.") || key == "offset-syncs.topic.location"
     }
 
-    /// Returns the keys of this connector that must agree, from a flow of a Connect or Strimzi file.
-    fn in_file(self, flow: &Flow) -> Option<BTreeMap<String, ConfigValue>> {
-        flow.value(CONNECTORS_KEY)?.split(',').find(|class| *class == self.class())?;
-        let prefix = if self == Self::Source { String::new() } else { format!("{}.", self.class()) };
+    /// Returns this connector's own values of the `must_agree_on` keys; `None` unless a Connect or Strimzi file has it.
+    /// `flow.config` merges all connectors: the source connector's values are under `KEY`, the others' `CLASS.KEY`.
+    fn agreeing_keys_in_file(self, flow: &Flow) -> Option<BTreeMap<String, ConfigValue>> {
+        if !flow.setting(CONNECTOR_CLASSES_KEY)?.split(',').any(|class| class == self.class_name()) {
+            return None;
+        }
+        let prefix = if self == Self::Source { String::new() } else { format!("{}.", self.class_name()) };
         let own = flow.config.iter().filter_map(|(key, value)| {
             let key = key.strip_prefix(&prefix).filter(|key| Self::must_agree_on(key))?;
             Some((key.to_owned(), value.clone()))
@@ -185,59 +185,60 @@ impl MirrorConnector {
 
     /// Returns the configuration of this connector of `flow`, unless it is absent or has `enabled=false`.
     /// The heartbeat connector ignores `enabled`.
-    fn running<'a>(self, target: &'a MirrorClusterFacts, flow: &FlowName) -> Option<&'a Config> {
+    fn running_config<'a>(self, target: &'a MirrorClusterFacts, flow: &FlowName) -> Option<&'a Config> {
         let mut configs = target.connectors().into_iter().map(|(_, _, config)| config);
         configs.find(|config| {
             let value = |key: &str| config.get(key).map(|value| value.trim());
-            self.is_class_of(config)
-                && value("source.cluster.alias") == Some(&flow.source)
-                && value("target.cluster.alias").is_none_or(|alias| alias == flow.target)
-                && (self == Self::Heartbeat
-                    || !value("enabled").is_some_and(|value| value.eq_ignore_ascii_case("false")))
+            let is_of_flow = || {
+                value("source.cluster.alias") == Some(&flow.source)
+                    && value("target.cluster.alias").is_none_or(|alias| alias == flow.target)
+            };
+            let is_disabled = || value("enabled").is_some_and(|value| value.eq_ignore_ascii_case("false"));
+            self.is_class_of(config) && is_of_flow() && (self == Self::Heartbeat || !is_disabled())
         })
     }
 
     /// Returns `flow` as this connector alone is configured; `None` if the connector is not known to run.
-    pub(super) fn view(self, facts: &MirrorFacts, flow: &Flow) -> Option<Flow> {
+    pub(super) fn flow_as_configured(self, facts: &MirrorFacts, flow: &Flow) -> Option<Flow> {
         let target = facts.clusters.get(&flow.name.target);
-        let running = target.and_then(|target| self.running(target, &flow.name));
-        let config = running.map(|config| values(config).collect()).or_else(|| self.in_file(flow))?;
-        Some(Flow::new(flow.name.clone(), flow.state, flow.origin.clone(), config, flow.version))
+        let running = target.and_then(|target| self.running_config(target, &flow.name));
+        let config =
+            running.map(|config| config_values(config).collect()).or_else(|| self.agreeing_keys_in_file(flow))?;
+        Some(Flow::new(flow.name.clone(), flow.state, flow.config_origin.clone(), config, flow.version))
     }
 }
 
-/// Returns the name that Strimzi gives to a connector.
-pub(super) fn strimzi_name(flow: &FlowName, connector: MirrorConnector) -> String {
-    format!("{flow}.{}", connector.class())
+pub(super) fn strimzi_connector_name(flow: &FlowName, connector: MirrorConnector) -> String {
+    format!("{flow}.{}", connector.class_name())
 }
 
-/// Returns the effective configuration of the flow whose source connector has the configuration `source`.
-///
-/// Each key comes from the connector that reads it. A connector that does not run has its `emit.*.enabled` set to false.
+/// Returns the effective configuration of the flow whose source connector has the configuration `source`. Each key
+/// comes from the connector that reads it. A connector that does not run has its `emit.*.enabled` set to false.
 pub(super) fn effective_config(
     target: &MirrorClusterFacts,
     flow: &FlowName,
     source: &Config,
 ) -> BTreeMap<String, ConfigValue> {
-    let mut merged: BTreeMap<_, _> = values(source).collect();
+    let mut merged: BTreeMap<_, _> = config_values(source).collect();
     for (connector, switch) in [
         (MirrorConnector::Checkpoint, "emit.checkpoints.enabled"),
         (MirrorConnector::Heartbeat, "emit.heartbeats.enabled"),
     ] {
-        if let Some(config) = connector.running(target, flow) {
-            merged.retain(|key, _| MirrorConnector::reading(key) != connector);
-            merged.extend(values(config).filter(|(key, _)| MirrorConnector::reading(key) == connector));
+        if let Some(config) = connector.running_config(target, flow) {
+            merged.retain(|key, _| MirrorConnector::reader_of(key) != connector);
+            merged.extend(config_values(config).filter(|(key, _)| MirrorConnector::reader_of(key) == connector));
         } else {
-            merged.insert(switch.to_owned(), value("false"));
+            merged.insert(switch.to_owned(), without_line("false"));
         }
     }
     merged
 }
 
-fn values(config: &Config) -> impl Iterator<Item = (String, ConfigValue)> {
-    config.iter().map(|(key, text)| (key.clone(), value(text)))
+fn config_values(config: &Config) -> impl Iterator<Item = (String, ConfigValue)> {
+    config.iter().map(|(key, text)| (key.clone(), without_line(text)))
 }
 
-fn value(text: &str) -> ConfigValue {
+/// Returns a value that does not come from a file, and so has no line number.
+fn without_line(text: &str) -> ConfigValue {
     ConfigValue { value: text.to_owned(), line: None }
 }

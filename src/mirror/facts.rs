@@ -1,13 +1,15 @@
 //! What krescue has read about the clusters of MirrorMaker 2, with its source and age. The rest of `mirror` computes
 //! from these facts. They can be saved as JSON on several hosts and merged, and any part may be absent.
+//!
+//! A *flow* copies one cluster to another, and a *remote partition* is such a copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::content::{
-    ByGroup, ByPartition, CheckpointFact, Folded, GroupFacts, HeartbeatFact, InternalTopic, InternalTopicContent,
-    Positions, StatusFact,
+    ByGroup, ByPartition, CheckpointFact, ConnectPositions, FoldedRecords, GroupFacts, HeartbeatFact, InternalTopic,
+    InternalTopicContent, StatusFact,
 };
 use super::copy_inspection::{CopyFact, TransactionalIds};
 use super::properties::MirrorProperties;
@@ -15,9 +17,8 @@ use super::syncs::SyncsFacts;
 use crate::terms::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 /// The version of the JSON format. Files of another version are rejected.
-pub(crate) const FACTS_SCHEMA: u32 = 1;
+pub(crate) const FACTS_SCHEMA_VERSION: u32 = 1;
 
-/// The facts about all clusters.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MirrorFacts {
     /// MirrorMaker 2's properties file, if one was given.
@@ -29,17 +30,14 @@ pub struct MirrorFacts {
     pub unreached: BTreeMap<String, String>,
 }
 
-/// The facts about one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MirrorClusterFacts {
     pub cluster_id: Option<String>,
-    /// The places that the facts were read from.
     pub sources: Vec<FactSource>,
     /// The cluster's metadata. If read from disk, it may be out of date.
     pub metadata: Option<MirrorClusterMetadata>,
     /// The partitions that were read, by topic and partition.
     pub logs: ByPartition<MirrorLogFacts>,
-    /// The facts that only a running cluster reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveFacts>,
     /// The groups that a running cluster reported. They replace the content of `__consumer_offsets`.
@@ -50,7 +48,6 @@ pub struct MirrorClusterFacts {
     /// The inspection of each remote partition, if there was one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub copies: ByPartition<CopyFact>,
-    /// The transactional ids of the producers, if they were read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactional_ids: Option<TransactionalIds>,
     pub findings: Vec<FactFinding>,
@@ -73,7 +70,6 @@ pub struct UncopiedFact {
 pub struct LiveFacts {
     /// Whether any broker creates topics automatically; `None` if it is unknown.
     pub auto_create: Option<bool>,
-    /// The topic ACLs; `None` if they are unknown.
     pub acls: Option<Acls>,
     /// How long a group without members keeps its commits, in ms; `None` if it is unknown.
     #[serde(default)]
@@ -88,11 +84,9 @@ pub struct LiveFacts {
 pub enum Acls {
     /// The cluster has no authorizer, so everything is allowed.
     NoAuthorizer,
-    /// The cluster enforces these ACLs.
     Rules(Vec<AclFact>),
 }
 
-/// One topic ACL.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields of a Kafka ACL")]
 pub struct AclFact {
@@ -108,7 +102,6 @@ pub struct AclFact {
 }
 
 impl AclFact {
-    /// Returns whether the ACL applies to `topic`.
     fn applies_to(&self, topic: &str) -> bool {
         if self.prefixed { topic.starts_with(&self.topic) } else { self.topic == "*" || self.topic == topic }
     }
@@ -150,7 +143,6 @@ pub struct FactFinding {
     pub text: String,
 }
 
-/// The brokers and topics of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MirrorClusterMetadata {
     /// The time of the last record in it.
@@ -163,7 +155,6 @@ pub struct MirrorClusterMetadata {
     pub topics: BTreeMap<String, TopicMetadata>,
 }
 
-/// The assignment and settings of a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct TopicMetadata {
     /// The replicas of each partition.
@@ -188,7 +179,6 @@ pub struct MirrorLogFacts {
     /// The epoch of its last leader; `None` if it has none.
     pub leader_epoch: Option<LeaderEpoch>,
     pub log_start_offset: Offset,
-    /// The offset after the last record.
     pub log_end_offset: Offset,
     /// The largest timestamp of the last batch, or of the whole partition on a running cluster; `None` if it is empty.
     pub newest_timestamp: Option<Timestamp>,
@@ -213,8 +203,7 @@ impl MirrorFacts {
         self.clusters.get(alias)?.groups()
     }
 
-    /// Returns what the cluster `alias` has reported, if it is running.
-    pub(super) fn live(&self, alias: &str) -> Option<&LiveFacts> {
+    pub(super) fn live_facts_of(&self, alias: &str) -> Option<&LiveFacts> {
         self.clusters.get(alias)?.live.as_ref()
     }
 
@@ -243,16 +232,16 @@ impl MirrorClusterFacts {
         }
         for (topic, partitions) in other.logs {
             for (partition, log) in partitions {
-                self.put(&topic, partition, log);
+                self.add_replica(&topic, partition, log);
             }
         }
     }
 
     /// Adds a replica, unless the known one is at least as up to date.
-    pub fn put(&mut self, topic: &str, partition: i32, log: MirrorLogFacts) {
+    pub fn add_replica(&mut self, topic: &str, partition: i32, log: MirrorLogFacts) {
         let logs = self.logs.entry(topic.to_owned()).or_default();
-        let rank = |log: &MirrorLogFacts| (log.leader_epoch, log.log_end_offset);
-        if logs.get(&partition).is_none_or(|known| rank(known) < rank(&log)) {
+        let recency = |log: &MirrorLogFacts| (log.leader_epoch, log.log_end_offset);
+        if logs.get(&partition).is_none_or(|existing| recency(existing) < recency(&log)) {
             logs.insert(partition, log);
         }
     }
@@ -261,10 +250,10 @@ impl MirrorClusterFacts {
         self.logs.get(topic)?.get(&partition)
     }
 
-    /// Returns the topics that are known, sorted.
-    pub fn topics(&self) -> Vec<&str> {
-        let named = self.metadata.iter().flat_map(|metadata| metadata.topics.keys());
-        let mut topics: Vec<&str> = named.chain(self.logs.keys()).map(String::as_str).collect();
+    /// Returns the topics that the metadata or a log names, sorted.
+    pub fn topic_names(&self) -> Vec<&str> {
+        let in_metadata = self.metadata.iter().flat_map(|metadata| metadata.topics.keys());
+        let mut topics: Vec<&str> = in_metadata.chain(self.logs.keys()).map(String::as_str).collect();
         topics.sort_unstable();
         topics.dedup();
         topics
@@ -272,18 +261,19 @@ impl MirrorClusterFacts {
 
     /// Returns the topics without the internal ones of Kafka, Connect and MirrorMaker 2. Heartbeat topics are included.
     pub(super) fn user_topics(&self) -> Vec<&str> {
-        let mut topics = self.topics();
+        let mut topics = self.topic_names();
         topics.retain(|topic| {
-            !topic.starts_with("__") && matches!(InternalTopic::of(topic), None | Some(InternalTopic::Heartbeats))
+            !topic.starts_with("__")
+                && matches!(InternalTopic::from_name(topic), None | Some(InternalTopic::Heartbeats))
         });
         topics
     }
 
-    /// Returns the partitions of a topic that are known.
-    pub fn partitions(&self, topic: &str) -> Vec<i32> {
-        let named = self.topic(topic).into_iter().flat_map(|metadata| metadata.replicas.keys());
-        let seen = self.logs.get(topic).into_iter().flat_map(BTreeMap::keys);
-        let mut partitions: Vec<i32> = named.chain(seen).copied().collect();
+    /// Returns the partitions of a topic that the metadata or a log names, sorted.
+    pub fn partition_numbers(&self, topic: &str) -> Vec<i32> {
+        let in_metadata = self.topic_metadata(topic).into_iter().flat_map(|metadata| metadata.replicas.keys());
+        let in_logs = self.logs.get(topic).into_iter().flat_map(BTreeMap::keys);
+        let mut partitions: Vec<i32> = in_metadata.chain(in_logs).copied().collect();
         partitions.sort_unstable();
         partitions.dedup();
         partitions
@@ -298,28 +288,27 @@ impl MirrorClusterFacts {
         Some(topic.is_some_and(|topic| topic.replicas.contains_key(&partition)))
     }
 
-    pub fn topic(&self, topic: &str) -> Option<&TopicMetadata> {
+    pub fn topic_metadata(&self, topic: &str) -> Option<&TopicMetadata> {
         self.metadata.as_ref()?.topics.get(topic)
     }
 
     /// Returns a topic's own setting; `None` where no metadata is known or the topic has none.
-    pub fn topic_config(&self, topic: &str, key: &str) -> Option<&str> {
-        self.topic(topic)?.configs.get(key).map(String::as_str)
+    pub fn own_topic_setting(&self, topic: &str, key: &str) -> Option<&str> {
+        self.topic_metadata(topic)?.configs.get(key).map(String::as_str)
     }
 
     /// Returns a topic's effective setting: its own, or else the inherited one; `None` if both are unknown.
-    pub(crate) fn topic_setting(&self, topic: &str, key: &str) -> Option<&str> {
-        let topic = self.topic(topic)?;
-        let own = topic.configs.get(key).or_else(|| topic.in_force.get(key));
-        own.map(String::as_str)
+    pub(crate) fn effective_topic_setting(&self, topic: &str, key: &str) -> Option<&str> {
+        let topic = self.topic_metadata(topic)?;
+        topic.configs.get(key).or_else(|| topic.in_force.get(key)).map(String::as_str)
     }
 
-    pub(crate) fn content(&self, topic: &str, partition: i32) -> Option<&InternalTopicContent> {
+    pub(crate) fn internal_content(&self, topic: &str, partition: i32) -> Option<&InternalTopicContent> {
         self.log(topic, partition)?.content.as_ref()
     }
 
     /// Returns the folded records of each partition that was read, with its topic.
-    fn all_folded(&self) -> impl Iterator<Item = (&str, &Folded)> {
+    fn all_folded(&self) -> impl Iterator<Item = (&str, &FoldedRecords)> {
         self.logs.iter().flat_map(|(topic, partitions)| {
             partitions.values().filter_map(|log| Some((topic.as_str(), &log.content.as_ref()?.folded)))
         })
@@ -327,56 +316,55 @@ impl MirrorClusterFacts {
 
     /// Returns the offset syncs in a topic; only its partition 0 is ever read.
     pub fn offset_syncs(&self, topic: &str) -> Option<&SyncsFacts> {
-        match &self.content(topic, 0)?.folded {
-            Folded::OffsetSyncs(syncs) => Some(syncs),
+        match &self.internal_content(topic, 0)?.folded {
+            FoldedRecords::OffsetSyncs(syncs) => Some(syncs),
             _ => None,
         }
     }
 
     pub fn checkpoints(&self, topic: &str) -> Option<&ByGroup<CheckpointFact>> {
-        match &self.content(topic, 0)?.folded {
-            Folded::Checkpoints(checkpoints) => Some(checkpoints),
+        match &self.internal_content(topic, 0)?.folded {
+            FoldedRecords::Checkpoints(checkpoints) => Some(checkpoints),
             _ => None,
         }
     }
 
     pub fn heartbeats(&self, topic: &str) -> &[HeartbeatFact] {
-        match self.content(topic, 0).map(|content| &content.folded) {
-            Some(Folded::Heartbeats(heartbeats)) => heartbeats,
+        match self.internal_content(topic, 0).map(|content| &content.folded) {
+            Some(FoldedRecords::Heartbeats(heartbeats)) => heartbeats,
             _ => &[],
         }
     }
 
     /// Returns Connect's source offsets for the flow from `source`: the last copied offset of each partition. Finding
     /// them visits every log, so do it once for many lookups.
-    pub(super) fn positions_of(&self, source: &str) -> Positions<'_> {
+    pub(super) fn connect_positions_of(&self, source: &str) -> ConnectPositions<'_> {
         let found = self.all_folded().filter_map(|(_, folded)| match folded {
-            Folded::Positions(positions) => positions.get(source),
+            FoldedRecords::Positions(positions) => positions.get(source),
             _ => None,
         });
-        Positions(found.collect())
+        ConnectPositions(found.collect())
     }
 
-    /// Returns whether the metadata or a log names `topic`.
     pub(super) fn has_topic(&self, topic: &str) -> bool {
-        self.topic(topic).is_some() || self.logs.contains_key(topic)
+        self.topic_metadata(topic).is_some() || self.logs.contains_key(topic)
     }
 
-    /// Returns the connectors' configurations, each with its topic.
+    /// Returns the config topic, the name and the configuration of each connector.
     pub fn connectors(&self) -> Vec<(&str, &str, &BTreeMap<String, String>)> {
         let mut connectors = vec![];
         for (topic, folded) in self.all_folded() {
-            if let Folded::Configs(configs) = folded {
+            if let FoldedRecords::Configs(configs) = folded {
                 connectors.extend(configs.iter().map(|(name, config)| (topic, name.as_str(), config)));
             }
         }
         connectors
     }
 
-    /// Returns the states of connectors and tasks in topics that `is_wanted` picks.
-    pub(crate) fn statuses(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<&StatusFact> {
+    /// Returns the states of connectors and tasks in the topics that `is_status_topic` accepts.
+    pub(crate) fn connector_statuses(&self, is_status_topic: impl Fn(&str) -> bool) -> Vec<&StatusFact> {
         let found = self.all_folded().filter_map(|(topic, folded)| match folded {
-            Folded::Statuses(statuses) if is_wanted(topic) => Some(statuses),
+            FoldedRecords::Statuses(statuses) if is_status_topic(topic) => Some(statuses),
             _ => None,
         });
         found.flatten().collect()
@@ -389,7 +377,7 @@ impl MirrorClusterFacts {
         }
         let mut all = BTreeMap::new();
         for content in self.logs.get(GROUPS_TOPIC)?.values().filter_map(|log| log.content.as_ref()) {
-            if let Folded::Groups(groups) = &content.folded {
+            if let FoldedRecords::Groups(groups) = &content.folded {
                 all.extend(groups.iter().map(|(name, group)| (name.as_str(), group)));
             }
         }
@@ -400,21 +388,21 @@ impl MirrorClusterFacts {
     pub(crate) fn own_alias(&self) -> Option<String> {
         let configured =
             self.connectors().into_iter().find_map(|(_, _, config)| config.get("target.cluster.alias").cloned());
-        let beats = self.heartbeats(super::HEARTBEATS).first();
-        configured.or_else(|| beats.map(|beat| beat.target.clone()))
+        let heartbeat = self.heartbeats(super::HEARTBEATS_TOPIC).first();
+        configured.or_else(|| heartbeat.map(|beat| beat.target.clone()))
     }
 
     /// Returns the partitions of internal topics that are in the metadata but were not read.
-    pub fn missing(&self) -> Vec<MissingPartition> {
+    pub fn unread_internal_partitions(&self) -> Vec<UnreadInternalPartition> {
         let mut missing = vec![];
         for (topic, metadata) in self.metadata.iter().flat_map(|metadata| &metadata.topics) {
-            let groups = topic == GROUPS_TOPIC && self.live_groups.is_some();
-            if groups || InternalTopic::of(topic).is_none() {
+            let is_reported_by_brokers = topic == GROUPS_TOPIC && self.live_groups.is_some();
+            if is_reported_by_brokers || InternalTopic::from_name(topic).is_none() {
                 continue;
             }
             for (&partition, brokers) in &metadata.replicas {
                 if self.log(topic, partition).is_none() {
-                    missing.push(MissingPartition { topic: topic.clone(), partition, brokers: brokers.clone() });
+                    missing.push(UnreadInternalPartition { topic: topic.clone(), partition, brokers: brokers.clone() });
                 }
             }
         }
@@ -422,12 +410,10 @@ impl MirrorClusterFacts {
     }
 }
 
-/// The topic of groups and commits.
 pub(crate) const GROUPS_TOPIC: &str = "__consumer_offsets";
 
-/// A partition of an internal topic that was not read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MissingPartition {
+pub struct UnreadInternalPartition {
     pub topic: String,
     pub partition: i32,
     /// The brokers that hold it, by the metadata.
@@ -454,7 +440,7 @@ mod tests {
     fn the_more_up_to_date_replica_wins() {
         let with = |log: MirrorLogFacts| {
             let mut cluster = MirrorClusterFacts::default();
-            cluster.put("t", 0, log);
+            cluster.add_replica("t", 0, log);
             MirrorFacts { clusters: BTreeMap::from([("a".to_owned(), cluster)]), ..MirrorFacts::default() }
         };
         for (first, second, winner) in [
@@ -475,8 +461,8 @@ mod tests {
         let topic = TopicMetadata { replicas, ..TopicMetadata::default() };
         let topics = BTreeMap::from([(GROUPS_TOPIC.to_owned(), topic.clone()), ("orders".to_owned(), topic)]);
         cluster.metadata = Some(MirrorClusterMetadata { topics, ..MirrorClusterMetadata::default() });
-        cluster.put(GROUPS_TOPIC, 0, log("one", 1, 1));
-        let missing = cluster.missing();
+        cluster.add_replica(GROUPS_TOPIC, 0, log("one", 1, 1));
+        let missing = cluster.unread_internal_partitions();
         assert_eq!(missing.len(), 1);
         assert_eq!((missing[0].partition, &missing[0].brokers), (1, &vec![2, 3]));
     }

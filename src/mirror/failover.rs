@@ -1,19 +1,18 @@
 //! Computes where each group resumes on MirrorMaker 2's target cluster after the source is lost, and how much it
-//! replays. A *sync* pairs a record's offsets on both clusters, and a *checkpoint* is a commit that was translated with
-//! one.
+//! replays. A *sync* pairs a record's offsets on the source (`upstream`) and on the target (`downstream`). A
+//! *checkpoint* is a commit that was translated with a sync. A *flow* copies one source cluster to one target.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::content::GroupFacts;
+use super::content::{CheckpointFact, CommitFact, GroupFacts};
 use super::deployment::MirrorConnector;
 use super::facts::{MirrorClusterFacts, MirrorFacts, MirrorLogFacts};
 use super::filter::FilterResult;
 use super::flow::Flow;
 use super::syncs::PartitionSyncs;
-use super::translate::{is_consumer_group, known_checkpoint, partition_syncs, read_again};
+use super::translate::{is_consumer_group, known_checkpoint, max_replayed_offsets, partition_syncs};
 use crate::terms::{Offset, Timestamp};
 
-/// The origin of a resume offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PositionSource {
     /// The group's own commit on the target.
@@ -41,7 +40,7 @@ impl std::fmt::Display for PositionSource {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PositionNote {
     /// The group has members on the target, so its offsets are not changed.
-    Active,
+    ActiveOnTarget,
     /// The group was rewound on the source, but not on the target.
     Rewound,
     /// The group's commit on the target is past the translated offset, so resuming there would skip records.
@@ -62,7 +61,7 @@ pub enum PositionNote {
 impl std::fmt::Display for PositionNote {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Self::Active => "has active members on the target: not changed",
+            Self::ActiveOnTarget => "has active members on the target: not changed",
             Self::Rewound => "was rewound on the source",
             Self::TargetAhead => "its offset on the target is ahead: records would be skipped",
             Self::BeyondEnd => "past the target's log end: the end offset is used",
@@ -78,30 +77,27 @@ impl std::fmt::Display for PositionNote {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailoverPosition {
     pub group: String,
-    /// The topic by its name on the source.
     pub topic: String,
     /// The topic by its name on the target.
     pub remote_topic: String,
     pub partition: i32,
     /// The group's newest commit on the source that is known.
-    pub upstream: Option<Offset>,
+    pub source_commit: Option<Offset>,
     pub committed_at: Option<Timestamp>,
-    /// The group's commit on the target.
     pub target_commit: Option<Offset>,
     /// The target offset in the checkpoint.
-    pub checkpoint: Option<Offset>,
-    /// The resume offset; `None` if it is unknown.
-    pub position: Option<Offset>,
-    pub source: Option<PositionSource>,
+    pub checkpoint_offset: Option<Offset>,
+    pub resume_offset: Option<Offset>,
+    pub resume_offset_source: Option<PositionSource>,
     /// The maximum number of offsets replayed; `None` if it is unknown.
-    pub read_again: Option<u64>,
+    pub max_replayed: Option<u64>,
     pub notes: Vec<PositionNote>,
 }
 
 impl FailoverPosition {
     /// Returns whether the offset can be committed: it is known, and the group has no members on the target.
     pub fn can_be_set(&self) -> bool {
-        self.position.is_some() && !self.notes.contains(&PositionNote::Active)
+        self.resume_offset.is_some() && !self.notes.contains(&PositionNote::ActiveOnTarget)
     }
 }
 
@@ -113,49 +109,55 @@ pub fn failover_positions(facts: &MirrorFacts, flow: &Flow) -> Vec<FailoverPosit
     let groups =
         ClusterGroups { source: facts.groups_of(&flow.name.source), target: facts.groups_of(&flow.name.target) };
     let target = facts.clusters.get(&flow.name.target);
-    let mut places: BTreeSet<(String, String, i32)> = BTreeSet::new();
+    // Each key is a group, a source topic and a partition.
+    let mut keys: BTreeSet<(String, String, i32)> = BTreeSet::new();
     for (&name, group) in groups.source.iter().flatten() {
-        if !is_consumer_group(group) || flow.filter_group(name).known() == Some(false) {
+        if !is_consumer_group(group) || flow.filter_group(name).is_included() == Some(false) {
             continue;
         }
         for (topic, partitions) in &group.commits {
-            if flow.filter_topic(topic).known() != Some(false) {
-                places.extend(partitions.keys().map(|partition| (name.to_owned(), topic.clone(), *partition)));
+            if flow.filter_topic(topic).is_included() != Some(false) {
+                keys.extend(partitions.keys().map(|partition| (name.to_owned(), topic.clone(), *partition)));
             }
         }
     }
-    // The checkpoint connector names topics by its own replication policy, which may differ from the source connector's.
-    let checkpointer = MirrorConnector::Checkpoint.view(facts, flow);
-    let checkpointer = checkpointer.filter(|view| view.checkpoints_topic() == flow.checkpoints_topic());
-    let checkpointer = checkpointer.as_ref().unwrap_or(flow);
+    // The checkpoint connector names topics by its own policy, which may differ from the source connector's.
+    let checkpoint_flow = MirrorConnector::Checkpoint.flow_as_configured(facts, flow);
+    let checkpoint_flow = checkpoint_flow.filter(|view| view.checkpoints_topic() == flow.checkpoints_topic());
+    let checkpoint_flow = checkpoint_flow.as_ref().unwrap_or(flow);
     let checkpoints = target.and_then(|target| target.checkpoints(&flow.checkpoints_topic()));
     for (name, topics) in checkpoints.into_iter().flatten() {
         for (remote, partitions) in topics {
-            let upstream = [checkpointer, flow].into_iter().find_map(|view| {
-                let is_from_source = view.policy.source(remote) == Some(flow.name.source.as_str());
-                if is_from_source { view.policy.upstream(remote) } else { None }
+            let upstream = [checkpoint_flow, flow].into_iter().find_map(|view| {
+                let is_from_source = view.policy.source_alias(remote) == Some(flow.name.source.as_str());
+                if is_from_source { view.policy.upstream_topic(remote) } else { None }
             });
             let Some(topic) = upstream else { continue };
-            places.extend(partitions.keys().map(|partition| (name.clone(), topic.to_owned(), *partition)));
+            keys.extend(partitions.keys().map(|partition| (name.clone(), topic.to_owned(), *partition)));
         }
     }
-    places
-        .into_iter()
-        .filter_map(|(group, topic, partition)| position(facts, flow, checkpointer, &groups, &group, &topic, partition))
-        .map(|position| require_partition(target, position))
+    keys.into_iter()
+        .filter_map(|(group, topic, partition)| {
+            failover_position(facts, flow, checkpoint_flow, &groups, &group, &topic, partition)
+        })
+        .map(|position| unset_if_not_on_target(target, position))
         .collect()
 }
 
-/// Returns the groups that have a position for which `is_wanted` holds.
-pub(crate) fn groups_with(positions: &[FailoverPosition], is_wanted: fn(&FailoverPosition) -> bool) -> BTreeSet<&str> {
-    positions.iter().filter(|position| is_wanted(position)).map(|position| position.group.as_str()).collect()
+pub(crate) fn groups_matching(
+    positions: &[FailoverPosition],
+    predicate: fn(&FailoverPosition) -> bool,
+) -> BTreeSet<&str> {
+    positions.iter().filter(|position| predicate(position)).map(|position| position.group.as_str()).collect()
 }
 
 /// Removes the offset from a position whose partition does not exist on the target. Kafka rejects a whole reset that
 /// names such a partition.
-fn require_partition(target: Option<&MirrorClusterFacts>, mut failover: FailoverPosition) -> FailoverPosition {
+fn unset_if_not_on_target(target: Option<&MirrorClusterFacts>, mut failover: FailoverPosition) -> FailoverPosition {
     if target.and_then(|target| target.has_partition(&failover.remote_topic, failover.partition)) == Some(false) {
-        (failover.position, failover.source, failover.read_again) = (None, None, None);
+        failover.resume_offset = None;
+        failover.resume_offset_source = None;
+        failover.max_replayed = None;
         failover.notes.push(PositionNote::NotOnTarget);
     }
     failover
@@ -167,112 +169,139 @@ struct ClusterGroups<'a> {
     target: Option<BTreeMap<&'a str, &'a GroupFacts>>,
 }
 
-/// Chooses where `group` resumes in one partition. The candidates are its checkpoint and the translations of its source
-/// commit, and the highest wins because it replays the least. The group's own commit on the target is kept if the group
-/// is active there, or if nothing shows that the commit would skip records.
-fn position(
+/// Computes where `group` resumes in one partition. Returns `None` if the topic's name on the target is unknown.
+fn failover_position(
     facts: &MirrorFacts,
     flow: &Flow,
-    checkpointer: &Flow,
+    checkpoint_flow: &Flow,
     groups: &ClusterGroups<'_>,
     group: &str,
     topic: &str,
     partition: i32,
 ) -> Option<FailoverPosition> {
     let remote_topic = flow.checkpoint_topic_name(topic)?;
-    let commit_of = |group: &GroupFacts, topic: &str| {
-        let commit = group.commits.get(topic)?.get(&partition)?;
-        Some((commit.offset, commit.timestamp))
-    };
-    let upstream = groups.source.as_ref().and_then(|groups| commit_of(groups.get(group)?, topic));
+    let source_group = groups.source.as_ref().and_then(|groups| groups.get(group));
+    let source_commit = source_group.and_then(|group| group.commits.get(topic)?.get(&partition));
     let target_group = groups.target.as_ref().and_then(|groups| groups.get(group));
-    let there = target_group.and_then(|group| commit_of(group, &remote_topic));
-    let target_commit = there.map(|(offset, _)| offset);
-    let checkpoint = [checkpointer, flow]
+    let target_commit = target_group.and_then(|group| group.commits.get(&remote_topic)?.get(&partition));
+    let checkpoint = [checkpoint_flow, flow]
         .into_iter()
         .find_map(|view| known_checkpoint(facts, flow, (group, &view.checkpoint_topic_name(topic)?, partition)));
     let syncs = partition_syncs(facts, flow, topic, partition).flatten();
+    let evidence =
+        ResumeEvidence { source_offset: source_commit.map(|commit| commit.offset), target_commit, checkpoint, syncs };
     let mut notes = vec![];
     if target_group.is_some_and(|group| group.is_active()) {
-        notes.push(PositionNote::Active);
+        notes.push(PositionNote::ActiveOnTarget);
     }
     if checkpoint.is_none() && [flow.filter_group(group), flow.filter_topic(topic)].contains(&FilterResult::Unknown) {
         notes.push(PositionNote::FilterUnknown);
     }
-    let known = upstream.map(|(commit, _)| commit);
-    let newest = known.or(checkpoint.map(|checkpoint| checkpoint.upstream));
-    // A checkpoint past the group's last commit predates a rewind.
-    let stale = checkpoint.zip(upstream).is_some_and(|(checkpoint, (commit, _))| checkpoint.upstream > commit);
-    let mut candidates: Vec<(Offset, PositionSource)> = vec![];
-    // `trusted` is the group's commit on the target, unless a reset of the target has made it meaningless.
-    let mut trusted = target_commit;
-    if let Some(reset) = syncs.and_then(PartitionSyncs::last_reset) {
-        // The target was truncated or recreated, so use only the syncs since then. MirrorMaker 2 keeps translating with
-        // the old syncs, so even a newer checkpoint may skip records.
-        notes.push(PositionNote::TargetReset);
-        let at = by_all_syncs(syncs, newest).unwrap_or(Offset::ZERO);
-        candidates.push((at, PositionSource::AllSyncs));
-        let was_read_since = there.is_some_and(|(commit, when)| {
-            when > Some(reset.timestamp) && checkpoint.is_none_or(|checkpoint| commit > checkpoint.downstream)
-        });
-        if !was_read_since && !notes.contains(&PositionNote::Active) {
-            trusted = None;
-        }
-    } else {
-        let fresh = known.and_then(|commit| syncs?.store.translate(commit).downstream());
-        candidates.extend(fresh.map(|at| (at, PositionSource::Translation)));
-        candidates.extend(by_all_syncs(syncs, known).map(|at| (at, PositionSource::AllSyncs)));
-        if !stale && let Some(checkpoint) = checkpoint {
-            candidates.push((checkpoint.downstream, PositionSource::Checkpoint));
-        }
-    }
-    let rewound = stale || checkpoint.is_some_and(|checkpoint| checkpoint.highest_upstream > checkpoint.upstream);
-    // Among equal offsets, the source that `PositionSource` lists first wins.
-    let best = candidates.into_iter().max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
-    let chosen = match (trusted, best) {
-        (Some(commit), _) if notes.contains(&PositionNote::Active) => Some((commit, PositionSource::TargetCommit)),
-        // The target commit is ahead of what the group is known to have read on the source, so it would skip records.
-        (Some(commit), Some(best)) if commit > best.0 && (rewound || upstream.is_some()) => {
-            notes.push(if rewound { PositionNote::Rewound } else { PositionNote::TargetAhead });
-            Some(best)
-        }
-        (Some(commit), Some(best)) if commit < best.0 => Some(best),
-        // The group was rewound to before every sync, so its target commit would skip records.
-        (Some(_), None) if stale => {
-            notes.push(PositionNote::Rewound);
-            None
-        }
-        (Some(commit), _) => Some((commit, PositionSource::TargetCommit)),
-        (None, best) => best,
-    };
-    let target = facts.clusters.get(&flow.name.target);
-    let log = target.and_then(|target| target.log(&remote_topic, partition));
-    let at = chosen.map(|(at, _)| within(log, at, &mut notes));
+    let chosen = evidence.choose_resume_offset(&mut notes);
+    let log = facts.clusters.get(&flow.name.target).and_then(|target| target.log(&remote_topic, partition));
+    let resume_offset = chosen.map(|(offset, _)| clamp_to_log(log, offset, &mut notes));
     Some(FailoverPosition {
         group: group.to_owned(),
         topic: topic.to_owned(),
         partition,
-        upstream: newest,
-        committed_at: upstream.and_then(|(_, at)| at),
-        target_commit,
-        checkpoint: checkpoint.map(|checkpoint| checkpoint.downstream),
-        position: at,
-        source: chosen.map(|(_, source)| source),
-        read_again: known.zip(at).and_then(|(commit, at)| read_again(syncs, commit, at)),
+        source_commit: evidence.newest_source_offset(),
+        committed_at: source_commit.and_then(|commit| commit.timestamp),
+        target_commit: target_commit.map(|commit| commit.offset),
+        checkpoint_offset: checkpoint.map(|checkpoint| checkpoint.downstream),
+        resume_offset,
+        resume_offset_source: chosen.map(|(_, source)| source),
+        max_replayed: evidence
+            .source_offset
+            .zip(resume_offset)
+            .and_then(|(commit, at)| max_replayed_offsets(syncs, commit, at)),
         notes,
         remote_topic,
     })
 }
 
-/// Translates a commit with all retained syncs: to the nearest earlier sync's offset, plus one if the commit is later.
-fn by_all_syncs(syncs: Option<&PartitionSyncs>, commit: Option<Offset>) -> Option<Offset> {
+/// What is known about the progress of one group in one partition.
+struct ResumeEvidence<'a> {
+    /// The group's committed offset on the source.
+    source_offset: Option<Offset>,
+    target_commit: Option<&'a CommitFact>,
+    checkpoint: Option<&'a CheckpointFact>,
+    syncs: Option<&'a PartitionSyncs>,
+}
+
+impl ResumeEvidence<'_> {
+    fn newest_source_offset(&self) -> Option<Offset> {
+        self.source_offset.or(self.checkpoint.map(|checkpoint| checkpoint.upstream))
+    }
+
+    /// Checks whether the checkpoint is past the group's last commit, which means that it predates a rewind.
+    fn is_checkpoint_stale(&self) -> bool {
+        self.checkpoint.zip(self.source_offset).is_some_and(|(checkpoint, commit)| checkpoint.upstream > commit)
+    }
+
+    /// Chooses the resume offset, and adds its caveats to `notes`. The group's own commit on the target is kept if the
+    /// group is active there, or if nothing shows that the commit would skip records.
+    fn choose_resume_offset(&self, notes: &mut Vec<PositionNote>) -> Option<(Offset, PositionSource)> {
+        let is_active = notes.contains(&PositionNote::ActiveOnTarget);
+        let mut target_commit = self.target_commit;
+        let best = if let Some(reset) = self.syncs.and_then(PartitionSyncs::last_target_reset) {
+            // The target was truncated or recreated, so use only the syncs since then. MirrorMaker 2 keeps translating
+            // with the old syncs, so even a newer checkpoint may skip records.
+            notes.push(PositionNote::TargetReset);
+            // Trust the target commit only if it is newer than the reset and past the checkpoint's offset.
+            let has_read_since_reset = target_commit.is_some_and(|commit| {
+                commit.timestamp > Some(reset.timestamp)
+                    && self.checkpoint.is_none_or(|checkpoint| commit.offset > checkpoint.downstream)
+            });
+            if !has_read_since_reset && !is_active {
+                target_commit = None;
+            }
+            let offset = translate_with_all_syncs(self.syncs, self.newest_source_offset()).unwrap_or(Offset::ZERO);
+            Some((offset, PositionSource::AllSyncs))
+        } else {
+            self.best_translation()
+        };
+        let Some(commit) = target_commit.map(|commit| commit.offset) else { return best };
+        let was_rewound = self.is_checkpoint_stale()
+            || self.checkpoint.is_some_and(|checkpoint| checkpoint.highest_upstream > checkpoint.upstream);
+        // The note says why the target commit would skip records that the group has not read on the source.
+        let skip_note = match best {
+            Some((translated, _)) if commit <= translated => None,
+            Some(_) if was_rewound => Some(PositionNote::Rewound),
+            Some(_) => self.source_offset.is_some().then_some(PositionNote::TargetAhead),
+            None => self.is_checkpoint_stale().then_some(PositionNote::Rewound),
+        };
+        let is_behind = best.is_some_and(|(translated, _)| commit < translated);
+        if is_active || (skip_note.is_none() && !is_behind) {
+            return Some((commit, PositionSource::TargetCommit));
+        }
+        notes.extend(skip_note);
+        best
+    }
+
+    /// Returns the highest of the checkpoint and the translations of the source commit, which replays the least.
+    fn best_translation(&self) -> Option<(Offset, PositionSource)> {
+        let by_mirror_maker = self.source_offset.and_then(|commit| self.syncs?.store.translate(commit).downstream());
+        let by_checkpoint = if self.is_checkpoint_stale() { None } else { self.checkpoint };
+        // Among equal offsets, `max_by_key` returns the last.
+        let candidates = [
+            translate_with_all_syncs(self.syncs, self.source_offset).map(|offset| (offset, PositionSource::AllSyncs)),
+            by_mirror_maker.map(|offset| (offset, PositionSource::Translation)),
+            by_checkpoint.map(|checkpoint| (checkpoint.downstream, PositionSource::Checkpoint)),
+        ];
+        candidates.into_iter().flatten().max_by_key(|(offset, _)| *offset)
+    }
+}
+
+/// Returns the target offset of the nearest sync at or before `commit`, plus one if the commit is after that sync. It
+/// adds no more, because the records in between may not have been copied.
+fn translate_with_all_syncs(syncs: Option<&PartitionSyncs>, commit: Option<Offset>) -> Option<Offset> {
     let commit = commit?;
-    let pair = syncs?.best_pair(commit)?;
+    let pair = syncs?.pair_before_upstream(commit)?;
     Some(pair.downstream.plus(i64::from(pair.upstream < commit)))
 }
 
 /// Clamps `at` to the offsets of `log`, and adds a note if that changes it.
-fn within(log: Option<&MirrorLogFacts>, at: Offset, notes: &mut Vec<PositionNote>) -> Offset {
+fn clamp_to_log(log: Option<&MirrorLogFacts>, at: Offset, notes: &mut Vec<PositionNote>) -> Offset {
     match log {
         Some(log) if at > log.log_end_offset => {
             notes.push(PositionNote::BeyondEnd);

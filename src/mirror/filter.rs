@@ -6,7 +6,7 @@
 use std::fmt;
 use std::sync::OnceLock;
 
-use crate::format::java::{unquote, whole_match};
+use crate::format::java::{escape_quoted_parts, whole_match_regex};
 
 /// Why a list of patterns cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -14,7 +14,6 @@ use crate::format::java::{unquote, whole_match};
 pub struct PatternError {
     /// The joined pattern.
     pub pattern: String,
-    /// The parser's error message.
     pub detail: String,
 }
 
@@ -23,8 +22,9 @@ pub struct PatternError {
 pub struct NamePattern {
     items: Vec<String>,
     /// The items compiled one by one, on first use. An item that is invalid alone is `None`.
-    each: OnceLock<Vec<Option<fancy_regex::Regex>>>,
-    whole: Option<fancy_regex::Regex>,
+    item_regexes: OnceLock<Vec<Option<fancy_regex::Regex>>>,
+    /// All items as one pattern; `None` for an empty list.
+    joined_regex: Option<fancy_regex::Regex>,
 }
 
 impl fmt::Debug for NamePattern {
@@ -42,27 +42,27 @@ impl NamePattern {
     pub fn parse(list: &str) -> Result<Self, PatternError> {
         let items = split_list(list);
         if items.is_empty() {
-            return Ok(Self { items, each: OnceLock::new(), whole: None });
+            return Ok(Self { items, item_regexes: OnceLock::new(), joined_regex: None });
         }
         let joined = items.join("|");
-        let whole = match illegal_repetition(&unquote(&joined)) {
+        let regex = match illegal_repetition(&escape_quoted_parts(&joined)) {
             Some(at) => Err(format!("illegal repetition near index {at}")),
-            None => whole_match(&joined),
+            None => whole_match_regex(&joined),
         };
-        let whole = whole.map_err(|detail| PatternError { pattern: joined, detail })?;
-        Ok(Self { items, each: OnceLock::new(), whole: Some(whole) })
+        let regex = regex.map_err(|detail| PatternError { pattern: joined, detail })?;
+        Ok(Self { items, item_regexes: OnceLock::new(), joined_regex: Some(regex) })
     }
 
     /// Returns whether the whole of `name` matches; `None` if the backtracking limit is reached.
     pub fn matches(&self, name: &str) -> Option<bool> {
-        self.whole.as_ref().map_or(Some(false), |whole| whole.is_match(name).ok())
+        self.joined_regex.as_ref().map_or(Some(false), |regex| regex.is_match(name).ok())
     }
 
     /// Returns the first item that matches the whole of `name` by itself.
     pub fn item_that_matches(&self, name: &str) -> Option<&str> {
-        let compile = || self.items.iter().map(|item| whole_match(item).ok()).collect();
-        let mut each = self.items.iter().zip(self.each.get_or_init(compile));
-        let found = each.find(|(_, regex)| regex.as_ref().is_some_and(|regex| regex.is_match(name).unwrap_or(false)));
+        let compile = || self.items.iter().map(|item| whole_match_regex(item).ok()).collect();
+        let mut items = self.items.iter().zip(self.item_regexes.get_or_init(compile));
+        let found = items.find(|(_, regex)| regex.as_ref().is_some_and(|regex| regex.is_match(name).unwrap_or(false)));
         found.map(|(item, _)| item.as_str())
     }
 
@@ -84,23 +84,24 @@ pub(crate) fn split_list(list: &str) -> Vec<String> {
 /// literally. It results from `{1,3}`, because the list is split at the comma.
 fn illegal_repetition(pattern: &str) -> Option<usize> {
     let mut rest = pattern.char_indices();
-    let mut classes = 0_usize;
+    let mut open_brackets = 0_usize;
     while let Some((at, character)) = rest.next() {
         match character {
             '\\' => {
                 let escaped = rest.next().map(|(_, escaped)| escaped);
-                let braced = matches!(escaped, Some('p' | 'P' | 'x' | 'N'));
-                if braced && rest.as_str().starts_with('{') {
+                // The braces of an escape such as `\p{Alpha}` are no repetition.
+                let takes_braces = matches!(escaped, Some('p' | 'P' | 'x' | 'N'));
+                if takes_braces && rest.as_str().starts_with('{') {
                     rest.find(|(_, character)| *character == '}');
                 }
             }
-            '[' => classes += 1,
-            ']' => classes = classes.saturating_sub(1),
-            '{' if classes == 0 => {
+            '[' => open_brackets += 1,
+            ']' => open_brackets = open_brackets.saturating_sub(1),
+            '{' if open_brackets == 0 => {
                 let (count, _) = rest.as_str().split_once('}').unwrap_or_default();
                 let (min, max) = count.split_once(',').unwrap_or((count, ""));
-                let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-                if min.is_empty() || !digits(min) || !digits(max) {
+                let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+                if min.is_empty() || !is_digits(min) || !is_digits(max) {
                     return Some(at);
                 }
             }
@@ -110,11 +111,10 @@ fn illegal_repetition(pattern: &str) -> Option<usize> {
     None
 }
 
-/// The result of a filter for one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FilterResult {
     /// The flow includes the name.
-    Yes,
+    Included,
     /// No item of the inclusion matches.
     NotIncluded,
     /// The exclusion matches. `item` is the one that matches by itself, if there is one.
@@ -125,20 +125,19 @@ pub(crate) enum FilterResult {
 
 impl FilterResult {
     /// Returns whether the flow includes the name; `None` if it is unknown.
-    pub(crate) fn known(&self) -> Option<bool> {
+    pub(crate) fn is_included(&self) -> Option<bool> {
         match self {
-            Self::Yes => Some(true),
+            Self::Included => Some(true),
             Self::NotIncluded | Self::Excluded { .. } => Some(false),
             Self::Unknown => None,
         }
     }
 }
 
-/// An inclusion and an exclusion.
+/// The patterns of the names to include, and of those to exclude from them.
 #[derive(Debug, Clone)]
 pub struct NameFilter {
     pub include: Result<NamePattern, PatternError>,
-    /// The names to exclude from those.
     pub exclude: Result<NamePattern, PatternError>,
 }
 
@@ -147,20 +146,20 @@ impl NameFilter {
         Self { include: NamePattern::parse(include), exclude: NamePattern::parse(exclude) }
     }
 
-    pub(crate) fn takes(&self, name: &str) -> FilterResult {
+    pub(crate) fn evaluate(&self, name: &str) -> FilterResult {
         let (Ok(include), Ok(exclude)) = (&self.include, &self.exclude) else {
             return FilterResult::Unknown;
         };
         match (include.matches(name), exclude.matches(name)) {
             (Some(false), _) => FilterResult::NotIncluded,
             (_, Some(true)) => FilterResult::Excluded { item: exclude.item_that_matches(name).map(str::to_owned) },
-            (Some(true), Some(false)) => FilterResult::Yes,
+            (Some(true), Some(false)) => FilterResult::Included,
             _ => FilterResult::Unknown,
         }
     }
 
     /// Returns the error of the first list that does not compile.
-    pub(crate) fn error(&self) -> Option<&PatternError> {
+    pub(crate) fn pattern_error(&self) -> Option<&PatternError> {
         self.include.as_ref().err().or(self.exclude.as_ref().err())
     }
 }
@@ -170,7 +169,7 @@ mod tests {
     use super::*;
 
     fn takes(include: &str, exclude: &str, name: &str) -> Option<bool> {
-        NameFilter::parse(include, exclude).takes(name).known()
+        NameFilter::parse(include, exclude).evaluate(name).is_included()
     }
 
     #[test]
@@ -188,11 +187,11 @@ mod tests {
     #[test]
     fn the_exclusion_wins_and_is_named() {
         let groups = NameFilter::parse(".*", "console-consumer-.*, connect-.*, __.*");
-        assert_eq!(groups.takes("grup-analitik"), FilterResult::Yes);
-        assert_eq!(groups.takes("my-connect-sink"), FilterResult::Yes);
+        assert_eq!(groups.evaluate("grup-analitik"), FilterResult::Included);
+        assert_eq!(groups.evaluate("my-connect-sink"), FilterResult::Included);
         for (group, item) in [("console-consumer-1", "console-consumer-.*"), ("connect-sink", "connect-.*")] {
             let item = Some(item.to_owned());
-            assert_eq!(groups.takes(group), FilterResult::Excluded { item }, "{group}");
+            assert_eq!(groups.evaluate(group), FilterResult::Excluded { item }, "{group}");
         }
         assert_eq!(takes(".*", "", "console-consumer-1"), Some(true));
     }

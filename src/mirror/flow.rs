@@ -15,7 +15,6 @@ const DEFAULT_POLICY: &str = "DefaultReplicationPolicy";
 const IDENTITY_POLICY: &str = "IdentityReplicationPolicy";
 const DEFAULT_GROUPS_EXCLUDE: &str = "console-consumer-.*, connect-.*, __.*";
 
-/// The source and target of a flow.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FlowName {
     /// The alias of the cluster that is copied.
@@ -68,7 +67,6 @@ impl fmt::Display for FlowState {
     }
 }
 
-/// The origin of a flow's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FlowConfigOrigin {
@@ -80,7 +78,7 @@ pub enum FlowConfigOrigin {
     Defaults,
 }
 
-/// The cluster that stores a flow's offset syncs.
+/// The cluster that stores a flow's offset syncs, which pair a record's offsets on the source and on the target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SyncsLocation {
@@ -90,20 +88,19 @@ pub enum SyncsLocation {
     Target,
 }
 
-/// A flow and its configuration.
 #[derive(Debug, Clone)]
 pub struct Flow {
     pub name: FlowName,
     pub state: FlowState,
-    pub origin: FlowConfigOrigin,
+    pub config_origin: FlowConfigOrigin,
     /// The Kafka release whose defaults and rules apply.
     pub version: KafkaVersion,
     /// The connectors' settings.
     pub config: BTreeMap<String, ConfigValue>,
     /// Which topics are copied, by their names on the source.
-    pub topics: NameFilter,
-    /// Which groups get checkpoints.
-    pub groups: NameFilter,
+    pub topic_filter: NameFilter,
+    /// Which groups get checkpoints, which are their commits translated to the target.
+    pub group_filter: NameFilter,
     pub policy: ReplicationPolicy,
     pub syncs_location: SyncsLocation,
 }
@@ -113,7 +110,7 @@ pub struct Flow {
 pub enum TopicVerdict {
     Copied,
     /// It is a heartbeats topic, which is copied regardless of the filter.
-    Heartbeats,
+    CopiedAsHeartbeats,
     /// It is one of Kafka's or MirrorMaker 2's own.
     Internal,
     /// It came from the target.
@@ -132,7 +129,7 @@ impl TopicVerdict {
     /// Returns whether the topic is copied; `None` if it is unknown.
     pub fn is_copied(&self) -> Option<bool> {
         match self {
-            Self::Copied | Self::Heartbeats => Some(true),
+            Self::Copied | Self::CopiedAsHeartbeats => Some(true),
             Self::Unknown => None,
             _ => Some(false),
         }
@@ -143,7 +140,7 @@ impl fmt::Display for TopicVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Copied => f.write_str("copied"),
-            Self::Heartbeats => f.write_str("copied: heartbeats always are"),
+            Self::CopiedAsHeartbeats => f.write_str("copied: heartbeats always are"),
             Self::Internal => f.write_str("internal name"),
             Self::Cycle => f.write_str("came from the target"),
             Self::NotIncluded => f.write_str("no item of topics matches"),
@@ -155,41 +152,42 @@ impl fmt::Display for TopicVerdict {
 }
 
 impl Flow {
-    /// Returns the flow `name` with the connectors' `config`.
     pub fn new(
         name: FlowName,
         state: FlowState,
-        origin: FlowConfigOrigin,
+        config_origin: FlowConfigOrigin,
         config: BTreeMap<String, ConfigValue>,
         version: KafkaVersion,
     ) -> Self {
         let value = |key: &str| config.get(key).map(|setting| setting.value.as_str());
-        let list = |key: &str, old: &str, default: &str| {
-            let old = if version < KafkaVersion::new(4, 0, 0) { value(old) } else { None };
-            value(key).or(old).unwrap_or(default).to_owned()
+        // Releases before 4.0 also read the deprecated `.blacklist` key.
+        let exclusion = |key: &str, blacklist: &str, default: &str| {
+            let blacklist = if version < KafkaVersion::new(4, 0, 0) { value(blacklist) } else { None };
+            value(key).or(blacklist).unwrap_or(default).to_owned()
         };
-        let topics = NameFilter::parse(
+        let topic_filter = NameFilter::parse(
             value("topics").unwrap_or(".*"),
-            &list("topics.exclude", "topics.blacklist", default_topics_exclude(version)),
+            &exclusion("topics.exclude", "topics.blacklist", default_topics_exclude(version)),
         );
-        let groups = NameFilter::parse(
+        let group_filter = NameFilter::parse(
             value("groups").unwrap_or(".*"),
-            &list("groups.exclude", "groups.blacklist", DEFAULT_GROUPS_EXCLUDE),
+            &exclusion("groups.exclude", "groups.blacklist", DEFAULT_GROUPS_EXCLUDE),
         );
-        let policy = policy(&name, &config, version);
+        let policy = read_policy(&name, &config, version);
         let location = value("offset-syncs.topic.location").unwrap_or_default();
         let syncs_location =
             if location.trim().eq_ignore_ascii_case("target") { SyncsLocation::Target } else { SyncsLocation::Source };
-        Self { name, state, origin, version, config, topics, groups, policy, syncs_location }
+        Self { name, state, config_origin, version, config, topic_filter, group_filter, policy, syncs_location }
     }
 
-    pub fn value(&self, key: &str) -> Option<&str> {
+    /// Returns a setting of the connectors, without the spaces around it.
+    pub fn setting(&self, key: &str) -> Option<&str> {
         self.config.get(key).map(|setting| setting.value.trim())
     }
 
     /// Returns a boolean as the connectors read it: `None` where it is neither true nor false.
-    pub(crate) fn bool(&self, key: &str, default: bool) -> Option<bool> {
-        match self.value(key) {
+    pub(crate) fn bool_setting(&self, key: &str, default: bool) -> Option<bool> {
+        match self.setting(key) {
             None => Some(default),
             Some(value) if value.eq_ignore_ascii_case("true") => Some(true),
             Some(value) if value.eq_ignore_ascii_case("false") => Some(false),
@@ -198,8 +196,8 @@ impl Flow {
     }
 
     /// Returns the state that the setting `enabled` gives a flow whose connectors run.
-    pub(super) fn running_state(&self, is_enabled_by_default: bool) -> FlowState {
-        match self.bool("enabled", is_enabled_by_default) {
+    pub(super) fn state_if_running(&self, is_enabled_by_default: bool) -> FlowState {
+        match self.bool_setting("enabled", is_enabled_by_default) {
             Some(true) => FlowState::Active,
             Some(false) => FlowState::HeartbeatOnly,
             None => FlowState::Invalid,
@@ -207,16 +205,16 @@ impl Flow {
     }
 
     pub(super) fn emits_checkpoints(&self) -> bool {
-        self.bool("emit.checkpoints.enabled", true) != Some(false)
+        self.bool_setting("emit.checkpoints.enabled", true) != Some(false)
     }
 
     pub(super) fn emits_heartbeats(&self) -> bool {
-        self.bool("emit.heartbeats.enabled", true) != Some(false)
+        self.bool_setting("emit.heartbeats.enabled", true) != Some(false)
     }
 
     /// Returns a numeric setting; `None` if its value is not a number.
-    pub fn number(&self, key: &str, default: i64) -> Option<i64> {
-        self.value(key).map_or(Some(default), |value| value.parse().ok())
+    pub fn number_setting(&self, key: &str, default: i64) -> Option<i64> {
+        self.setting(key).map_or(Some(default), |value| value.parse().ok())
     }
 
     /// Returns whether the worker on the target supports exactly-once, according to `file`.
@@ -227,35 +225,35 @@ impl Flow {
 
     /// Returns whether the filter class in `key` is Kafka's default.
     fn is_default_filter(&self, key: &str, class: &str) -> bool {
-        self.value(key).is_none_or(|value| value.rsplit('.').next() == Some(class))
+        self.setting(key).is_none_or(|value| value.rsplit('.').next() == Some(class))
     }
 
-    /// Applies the topic filter to a source topic.
     pub(crate) fn filter_topic(&self, topic: &str) -> FilterResult {
         if !self.is_default_filter("topic.filter.class", "DefaultTopicFilter") {
             return FilterResult::Unknown;
         }
-        self.topics.takes(topic)
+        self.topic_filter.evaluate(topic)
     }
 
     pub(crate) fn filter_group(&self, group: &str) -> FilterResult {
         if !self.is_default_filter("group.filter.class", "DefaultGroupFilter") {
             return FilterResult::Unknown;
         }
-        self.groups.takes(group)
+        self.group_filter.evaluate(group)
     }
 
     /// Returns whether a topic of the source is copied, and by which rule.
-    pub fn topic(&self, topic: &str) -> TopicVerdict {
-        if matches!(self.policy.class, PolicyClass::Other(_)) {
+    pub fn topic_verdict(&self, topic: &str) -> TopicVerdict {
+        if matches!(self.policy.class, PolicyClass::Custom(_)) {
             return TopicVerdict::Unknown;
         }
-        let filtered = self.filter_topic(topic);
-        let heartbeats = self.policy.is_heartbeats(topic)
+        let filter_result = self.filter_topic(topic);
+        // Heartbeats are always copied. Kafka 4.0 added a setting to turn that off.
+        let bypasses_filter = self.policy.is_heartbeats(topic)
             && (self.version < KafkaVersion::new(4, 0, 0)
-                || self.bool("heartbeats.replication.enabled", true) == Some(true));
-        if filtered != FilterResult::Yes && !heartbeats {
-            return match filtered {
+                || self.bool_setting("heartbeats.replication.enabled", true) == Some(true));
+        if filter_result != FilterResult::Included && !bypasses_filter {
+            return match filter_result {
                 FilterResult::NotIncluded => TopicVerdict::NotIncluded,
                 FilterResult::Excluded { item } => TopicVerdict::Excluded { item },
                 _ => TopicVerdict::Unknown,
@@ -265,21 +263,21 @@ impl Flow {
             TopicVerdict::Internal
         } else if self.policy.is_cycle(topic, &self.name.target) {
             TopicVerdict::Cycle
-        } else if filtered == FilterResult::Yes {
+        } else if filter_result == FilterResult::Included {
             TopicVerdict::Copied
         } else {
-            TopicVerdict::Heartbeats
+            TopicVerdict::CopiedAsHeartbeats
         }
     }
 
     /// Returns whether the flow is known to copy `topic`.
-    pub(super) fn copies(&self, topic: &str) -> bool {
-        self.topic(topic).is_copied() == Some(true)
+    pub(super) fn copies_topic(&self, topic: &str) -> bool {
+        self.topic_verdict(topic).is_copied() == Some(true)
     }
 
     /// Returns the name of `topic` on the target, if the flow is known to copy it.
-    pub(super) fn copy_of(&self, topic: &str) -> Option<String> {
-        if self.copies(topic) { self.remote_topic(topic) } else { None }
+    pub(super) fn remote_topic_if_copied(&self, topic: &str) -> Option<String> {
+        if self.copies_topic(topic) { self.remote_topic(topic) } else { None }
     }
 
     /// Returns the name of a topic of the source on the target; `None` where the policy is not known.
@@ -293,8 +291,8 @@ impl Flow {
         self.policy.checkpoint_topic_name(source, target, topic)
     }
 
-    /// Returns the topic of offset syncs: the alias of its cluster, and its name.
-    pub fn offset_syncs_topic(&self) -> (&str, String) {
+    /// Returns the alias of the cluster that stores the offset syncs, and the name of their topic.
+    pub fn syncs_alias_and_topic(&self) -> (&str, String) {
         let FlowName { source, target } = &self.name;
         match self.syncs_location {
             SyncsLocation::Source => (source, self.policy.offset_syncs_topic(target)),
@@ -317,20 +315,21 @@ pub(crate) fn default_topics_exclude(version: KafkaVersion) -> &'static str {
     }
 }
 
-fn policy(name: &FlowName, config: &BTreeMap<String, ConfigValue>, version: KafkaVersion) -> ReplicationPolicy {
+fn read_policy(name: &FlowName, config: &BTreeMap<String, ConfigValue>, version: KafkaVersion) -> ReplicationPolicy {
     // The policy is configured from raw strings: nothing is trimmed.
     let raw = |key: &str| config.get(key).map(|setting| setting.value.as_str());
     let class = raw("replication.policy.class").map_or(DEFAULT_POLICY, str::trim);
     let separator = raw("replication.policy.separator").unwrap_or(".").to_owned();
-    let own = raw("replication.policy.internal.topic.separator.enabled");
-    let plain = own.is_some_and(|value| value.trim().eq_ignore_ascii_case("false"));
+    // Since Kafka 3.1, the names of internal topics use the separator too, unless this setting turns that off.
+    let enabled = raw("replication.policy.internal.topic.separator.enabled");
+    let is_turned_off = enabled.is_some_and(|value| value.trim().eq_ignore_ascii_case("false"));
     let internal_separator =
-        if plain || version < KafkaVersion::new(3, 1, 0) { ".".to_owned() } else { separator.clone() };
+        if is_turned_off || version < KafkaVersion::new(3, 1, 0) { ".".to_owned() } else { separator.clone() };
     ReplicationPolicy {
         class: match class.rsplit('.').next().unwrap_or_default() {
             DEFAULT_POLICY => PolicyClass::Default,
             IDENTITY_POLICY => PolicyClass::Identity { source: Some(name.source.clone()) },
-            _ => PolicyClass::Other(class.to_owned()),
+            _ => PolicyClass::Custom(class.to_owned()),
         },
         separator,
         internal_separator,
@@ -340,32 +339,34 @@ fn policy(name: &FlowName, config: &BTreeMap<String, ConfigValue>, version: Kafk
 
 /// Returns every ordered pair of a file's clusters with its configuration and state.
 pub fn flows_of_file(file: &MirrorProperties, version: KafkaVersion) -> Vec<Flow> {
-    let aliases = file.aliases();
+    let aliases = file.cluster_aliases();
     let mut flows = vec![];
     for source in &aliases {
         for target in aliases.iter().filter(|target| *target != source) {
             let config = file.connector_config(source, target);
             let origin = FlowConfigOrigin::File(file.file.clone());
             let mut flow = Flow::new(FlowName::new(source, target), FlowState::Off, origin, config, version);
-            flow.state = state(file, &flow);
+            flow.state = state_in_file(file, &flow);
             flows.push(flow);
         }
     }
     flows
 }
 
-/// Derives the state from whether the pair gets a worker and from how its connectors read `enabled`.
-fn state(file: &MirrorProperties, flow: &Flow) -> FlowState {
+/// Derives the state in two steps. A pair of clusters gets a worker if it is enabled or emits heartbeats. The worker's
+/// connectors then read `enabled` again, by their own rules.
+fn state_in_file(file: &MirrorProperties, flow: &Flow) -> FlowState {
     let key = |name: &str| format!("{}.{name}", flow.name);
-    let pair_on = file.is_loosely_true(&key("enabled")) == Some(true);
-    let heartbeats = file
-        .is_loosely_true(&key("emit.heartbeats.enabled"))
-        .or_else(|| file.is_loosely_true("emit.heartbeats.enabled"))
+    let is_enabled = file.is_true_untrimmed(&key("enabled")) == Some(true);
+    let emits_heartbeats = file
+        .is_true_untrimmed(&key("emit.heartbeats.enabled"))
+        .or_else(|| file.is_true_untrimmed("emit.heartbeats.enabled"))
         .unwrap_or(true);
-    if !pair_on && !heartbeats {
+    if !is_enabled && !emits_heartbeats {
         return FlowState::Off;
     }
-    flow.running_state(false)
+    let is_enabled_by_default = false;
+    flow.state_if_running(is_enabled_by_default)
 }
 
 #[cfg(test)]
@@ -422,7 +423,7 @@ mod tests {
     #[test]
     fn the_default_exclusion_is_that_of_the_release() {
         let text = "clusters=primary,secondary\nprimary->secondary.enabled=true\n";
-        let verdicts = |version, topic: &str| flows(text, version)[0].topic(topic);
+        let verdicts = |version, topic: &str| flows(text, version)[0].topic_verdict(topic);
         for (topic, old, new) in [
             ("orders.replica", false, false),
             ("app-internal", false, true),
@@ -440,8 +441,8 @@ mod tests {
             assert_eq!(verdicts(NEW, topic).is_copied(), Some(new), "{topic} 4.3");
         }
         let none = format!("{text}primary->secondary.topics=");
-        assert_eq!(flows(&none, NEW)[0].topic("t"), TopicVerdict::NotIncluded);
-        assert_eq!(flows(&none, NEW)[0].topic("heartbeats"), TopicVerdict::Heartbeats);
+        assert_eq!(flows(&none, NEW)[0].topic_verdict("t"), TopicVerdict::NotIncluded);
+        assert_eq!(flows(&none, NEW)[0].topic_verdict("heartbeats"), TopicVerdict::CopiedAsHeartbeats);
     }
 
     #[test]
@@ -449,22 +450,22 @@ mod tests {
         let text = "clusters=primary,secondary\nprimary->secondary.enabled=true\n\
                     replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
         let flow = &flows(text, NEW)[0];
-        assert_eq!(flow.topic("secondary.t"), TopicVerdict::Copied);
-        assert_eq!(flow.topic("source.secondary.heartbeats"), TopicVerdict::Cycle);
+        assert_eq!(flow.topic_verdict("secondary.t"), TopicVerdict::Copied);
+        assert_eq!(flow.topic_verdict("source.secondary.heartbeats"), TopicVerdict::Cycle);
         let other = text.replace("org.apache.kafka.connect.mirror.Identity", "com.example.My");
-        assert_eq!(flows(&other, NEW)[0].topic("t"), TopicVerdict::Unknown);
+        assert_eq!(flows(&other, NEW)[0].topic_verdict("t"), TopicVerdict::Unknown);
     }
 
     #[test]
     fn the_syncs_location_follows_the_setting() {
         let text = "clusters=primary,secondary\nprimary->secondary.enabled=true\n";
         assert_eq!(
-            flows(text, NEW)[0].offset_syncs_topic(),
+            flows(text, NEW)[0].syncs_alias_and_topic(),
             ("primary", "mm2-offset-syncs.secondary.internal".to_owned())
         );
         let text = format!("{text}offset-syncs.topic.location = target");
         assert_eq!(
-            flows(&text, NEW)[0].offset_syncs_topic(),
+            flows(&text, NEW)[0].syncs_alias_and_topic(),
             ("secondary", "mm2-offset-syncs.primary.internal".to_owned())
         );
     }

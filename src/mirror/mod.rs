@@ -25,26 +25,26 @@ pub(crate) mod syncs;
 pub(crate) mod translate;
 
 pub(crate) use committed::CommittedRecords;
-pub(crate) use copy_inspection::{CopyInspectionRequest, DetailRequest, UnlikeFact, copy_inspection_requests};
+pub(crate) use copy_inspection::{CopyInspectionRequest, DetailRequest, SourceComparison, copy_inspection_requests};
 pub(crate) use copy_progress::{
-    CopiedTo, HiddenMirror, copied_to, hidden_mirrors, may_be_mirrored, records_copy_progress, shows_a_mirror,
-    unread_syncs,
+    HiddenMirror, MirrorProgress, hidden_mirrors, indicates_mirror, is_progress_topic, may_be_mirrored,
+    mirror_progress, unread_syncs_topics,
 };
 pub(crate) use facts::{
-    FACTS_SCHEMA, FactFinding, FactSource, GROUPS_TOPIC, MissingPartition, ProducerFact, UncopiedFact,
+    FACTS_SCHEMA_VERSION, FactFinding, FactSource, GROUPS_TOPIC, ProducerFact, UncopiedFact, UnreadInternalPartition,
 };
-pub(crate) use failover::{FailoverPosition, groups_with};
+pub(crate) use failover::{FailoverPosition, groups_matching};
 pub(crate) use filter::FilterResult;
-pub(crate) use known_flows::{VersionSource, known_flows, version_of};
+pub(crate) use known_flows::{VersionSource, known_flows, mirror_maker_version};
 pub(crate) use lag::{FlowStatus, PartitionLag};
-pub(crate) use lint::{LintSeverity, POLICY_SPLIT, lint, lint_with_version, rate};
-pub(crate) use policy::{HEARTBEATS, PolicyClass};
-pub(crate) use promote::{PromoteStep, RESET_FROM_FILE, checklist};
-pub(crate) use properties::client_properties;
+pub(crate) use lint::{LintSeverity, POLICY_SPLIT_CODE, lint, lint_with_version, rate};
+pub(crate) use policy::{HEARTBEATS_TOPIC, PolicyClass};
+pub(crate) use promote::{PromoteStep, RESET_FROM_FILE_COMMAND, promotion_checklist};
+pub(crate) use properties::admin_client_properties;
 pub(crate) use translate::{CannotTranslate, Translation, partition_syncs};
 
 pub use connect_file::ConnectFile;
-pub use content::{CommitFact, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent};
+pub use content::{CommitFact, FoldedRecords, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent};
 pub use copy_inspection::{CopyFact, CopyProducer, ExcessFact, TransactionalIds, detail_requests};
 pub use facts::{
     AclFact, Acls, LiveFacts, MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, TopicMetadata,
@@ -54,5 +54,5 @@ pub use flow::{Flow, FlowConfigOrigin, FlowName, FlowState};
 pub use lag::flow_status;
 pub use lint::Lint;
 pub use properties::MirrorProperties;
-pub use syncs::{Thinning, Translated};
-pub use translate::{TranslationReason, translations};
+pub use syncs::{SyncThinning, SyncTranslation};
+pub use translate::{TranslationReason, translate_commits};

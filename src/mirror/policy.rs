@@ -3,9 +3,8 @@
 
 use crate::terms::KafkaVersion;
 
-pub(crate) const HEARTBEATS: &str = "heartbeats";
+pub(crate) const HEARTBEATS_TOPIC: &str = "heartbeats";
 
-/// A policy and its separators.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicationPolicy {
     pub class: PolicyClass,
@@ -17,7 +16,6 @@ pub struct ReplicationPolicy {
     pub version: KafkaVersion,
 }
 
-/// The class of a policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PolicyClass {
     /// `DefaultReplicationPolicy`: alias, separator, topic.
@@ -25,61 +23,62 @@ pub enum PolicyClass {
     /// `IdentityReplicationPolicy`: the same name, except for heartbeats. `source` counts as the source of every topic.
     Identity { source: Option<String> },
     /// A custom class, whose topic names cannot be predicted.
-    Other(String),
+    Custom(String),
 }
 
 impl ReplicationPolicy {
-    pub fn default_of(version: KafkaVersion) -> Self {
+    pub fn default_for_version(version: KafkaVersion) -> Self {
         Self { class: PolicyClass::Default, separator: ".".to_owned(), internal_separator: ".".to_owned(), version }
     }
 
     /// Returns whether a copy has the name of its source topic.
-    pub(super) fn keeps_names(&self) -> bool {
+    pub(super) fn keeps_topic_names(&self) -> bool {
         matches!(self.class, PolicyClass::Identity { .. })
     }
 
     /// Returns the name that `topic` of cluster `alias` has on a target; `None` where the class is not known.
     pub fn remote_topic(&self, alias: &str, topic: &str) -> Option<String> {
         match &self.class {
-            PolicyClass::Other(_) => None,
-            PolicyClass::Identity { .. } if !topic.ends_with(HEARTBEATS) => Some(topic.to_owned()),
+            PolicyClass::Custom(_) => None,
+            PolicyClass::Identity { .. } if !topic.ends_with(HEARTBEATS_TOPIC) => Some(topic.to_owned()),
             _ => Some(format!("{alias}{}{topic}", self.separator)),
         }
     }
 
     /// Returns the cluster that `topic` was copied from, according to its name.
-    pub fn source<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
+    pub fn source_alias<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
         match &self.class {
-            PolicyClass::Other(_) => None,
-            PolicyClass::Identity { source } if !topic.ends_with(HEARTBEATS) => source.as_deref(),
-            _ => self.prefix(topic),
+            PolicyClass::Custom(_) => None,
+            PolicyClass::Identity { source } if !topic.ends_with(HEARTBEATS_TOPIC) => source.as_deref(),
+            _ => self.alias_prefix(topic),
         }
     }
 
     /// Returns the name that `topic` has on the cluster that it was copied from.
-    pub(crate) fn upstream<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
+    pub(crate) fn upstream_topic<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
         match &self.class {
-            PolicyClass::Other(_) => None,
-            PolicyClass::Identity { .. } if !topic.ends_with(HEARTBEATS) => Some(topic),
+            PolicyClass::Custom(_) => None,
+            PolicyClass::Identity { .. } if !topic.ends_with(HEARTBEATS_TOPIC) => Some(topic),
             _ => {
-                let prefix = self.prefix(topic)?;
+                let prefix = self.alias_prefix(topic)?;
                 topic.get(prefix.len() + self.separator.len()..)
             }
         }
     }
 
     /// Returns the name that `topic` has on the cluster where it was created.
-    pub(crate) fn original<'a>(&'a self, topic: &'a str) -> &'a str {
+    pub(crate) fn original_topic<'a>(&'a self, topic: &'a str) -> &'a str {
         self.earlier_names(topic).last().unwrap_or(topic)
     }
 
     /// Returns `topic`, and then its name on each cluster that it was copied from.
     fn earlier_names<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a str> {
-        std::iter::successors(Some(topic), |&name| self.upstream(name).filter(|upstream| *upstream != name))
+        std::iter::successors(Some(topic), |&name| self.upstream_topic(name).filter(|upstream| *upstream != name))
     }
 
-    /// Splits as `String.split` does, which drops empty parts at the end.
-    fn prefix<'a>(&self, topic: &'a str) -> Option<&'a str> {
+    /// Returns the text before the first separator. Like Java's `String.split`, it ignores separators at the end, and
+    /// takes an empty separator to split after the first character.
+    fn alias_prefix<'a>(&self, topic: &'a str) -> Option<&'a str> {
         if self.separator.is_empty() {
             let mut starts = topic.char_indices().skip(1);
             return starts.next().and_then(|(second, _)| topic.get(..second));
@@ -90,27 +89,27 @@ impl ReplicationPolicy {
 
     /// Returns whether a flow to `target` would copy `topic` back to a cluster that it came from.
     pub fn is_cycle(&self, topic: &str, target: &str) -> bool {
-        self.earlier_names(topic).map_while(|name| self.source(name)).any(|source| source == target)
+        self.earlier_names(topic).map_while(|name| self.source_alias(name)).any(|source| source == target)
     }
 
     /// Returns whether the name is that of an internal topic, which is never copied.
     pub(crate) fn is_internal(&self, topic: &str) -> bool {
-        let own = format!("{}internal", self.internal_separator);
+        let suffix = format!("{}internal", self.internal_separator);
         if topic.starts_with("__") || topic.starts_with('.') {
             return true;
         }
+        // Since Kafka 4.0, a user topic may end in "internal" (KIP-1074).
         if self.version >= KafkaVersion::new(4, 0, 0) {
-            return (topic.starts_with("mm2") && topic.ends_with(&own)) || self.is_checkpoints(topic);
+            return (topic.starts_with("mm2") && topic.ends_with(&suffix)) || self.is_checkpoints(topic);
         }
-        topic.ends_with("-internal") || topic.ends_with(".internal") || topic.ends_with(&own)
+        topic.ends_with("-internal") || topic.ends_with(".internal") || topic.ends_with(&suffix)
     }
 
     /// Returns whether the topic holds heartbeats, according to its original name.
     pub(crate) fn is_heartbeats(&self, topic: &str) -> bool {
-        self.original(topic) == HEARTBEATS
+        self.original_topic(topic) == HEARTBEATS_TOPIC
     }
 
-    /// Returns whether the topic holds checkpoints, according to its name.
     pub(crate) fn is_checkpoints(&self, topic: &str) -> bool {
         let separator = &self.internal_separator;
         topic.ends_with(&format!("{separator}checkpoints{separator}internal"))
@@ -128,28 +127,29 @@ impl ReplicationPolicy {
         format!("{source}{separator}checkpoints{separator}internal")
     }
 
-    /// Returns the name of a group's topic on the target, as checkpoints have it.
+    /// Returns the name on the target of a topic that a group reads on the source. A topic that was copied from the
+    /// target has its original name there.
     pub(crate) fn checkpoint_topic_name(&self, source: &str, target: &str, topic: &str) -> Option<String> {
-        if self.source(topic) == Some(target) {
-            return Some(self.original(topic).to_owned());
+        if self.source_alias(topic) == Some(target) {
+            return Some(self.original_topic(topic).to_owned());
         }
         self.remote_topic(source, topic)
     }
 
     /// Returns the number of hops from cluster `alias` to the heartbeats topic `topic`, as `MirrorClient` counts them.
-    pub(crate) fn hops(&self, topic: &str, alias: &str) -> Option<u32> {
-        let mut seen = vec![];
+    pub(crate) fn hops_from(&self, topic: &str, alias: &str) -> Option<u32> {
+        let mut path = vec![];
         let mut name = topic;
         loop {
-            let source = self.source(name)?;
-            if seen.contains(&source) {
+            let source = self.source_alias(name)?;
+            if path.contains(&source) {
                 return None;
             }
-            seen.push(source);
+            path.push(source);
             if source == alias {
-                return u32::try_from(seen.len()).ok();
+                return u32::try_from(path.len()).ok();
             }
-            name = self.upstream(name)?;
+            name = self.upstream_topic(name)?;
         }
     }
 }
@@ -165,7 +165,7 @@ mod tests {
         ReplicationPolicy {
             separator: separator.to_owned(),
             internal_separator: separator.to_owned(),
-            ..ReplicationPolicy::default_of(NEW)
+            ..ReplicationPolicy::default_for_version(NEW)
         }
     }
 
@@ -178,20 +178,20 @@ mod tests {
         let dot = policy(".");
         assert_eq!(dot.remote_topic("primary", "sensor-suhu").as_deref(), Some("primary.sensor-suhu"));
         let topic = "us-west.us-east.topic1";
-        assert_eq!(dot.source(topic), Some("us-west"));
-        assert_eq!(dot.upstream(topic), Some("us-east.topic1"));
-        assert_eq!(dot.original(topic), "topic1");
-        assert_eq!(dot.original("a.b.c.d"), "d");
+        assert_eq!(dot.source_alias(topic), Some("us-west"));
+        assert_eq!(dot.upstream_topic(topic), Some("us-east.topic1"));
+        assert_eq!(dot.original_topic(topic), "topic1");
+        assert_eq!(dot.original_topic("a.b.c.d"), "d");
         for local in ["foo.", "secondary.", "secondary", "..", ""] {
-            assert_eq!(dot.source(local), None, "{local}");
+            assert_eq!(dot.source_alias(local), None, "{local}");
         }
-        assert_eq!(dot.source("foo..bar"), Some("foo"));
-        assert_eq!(dot.upstream("foo..bar"), Some(".bar"));
-        assert_eq!(dot.original("foo..bar"), "bar");
-        assert_eq!(dot.source(".foo"), Some(""));
-        assert_eq!(policy("__").source("primary__t"), Some("primary"));
-        assert_eq!(policy("_").source("a_b"), Some("a"));
-        assert_eq!(policy("").source("ab"), Some("a"));
+        assert_eq!(dot.source_alias("foo..bar"), Some("foo"));
+        assert_eq!(dot.upstream_topic("foo..bar"), Some(".bar"));
+        assert_eq!(dot.original_topic("foo..bar"), "bar");
+        assert_eq!(dot.source_alias(".foo"), Some(""));
+        assert_eq!(policy("__").source_alias("primary__t"), Some("primary"));
+        assert_eq!(policy("_").source_alias("a_b"), Some("a"));
+        assert_eq!(policy("").source_alias("ab"), Some("a"));
     }
 
     #[test]
@@ -228,12 +228,12 @@ mod tests {
         }
         // An alias with the separator in it is never found again.
         assert!(!policy(".").is_cycle("us.east.t", "us.east"));
-        assert_eq!(policy(".").source("us.east.t"), Some("us"));
+        assert_eq!(policy(".").source_alias("us.east.t"), Some("us"));
     }
 
     #[test]
     fn internal_names_are_fewer_since_4_0() {
-        let old = ReplicationPolicy::default_of(OLD);
+        let old = ReplicationPolicy::default_for_version(OLD);
         for (topic, was, is) in [
             ("app-internal", true, false),
             ("app.internal", true, false),
@@ -272,10 +272,10 @@ mod tests {
     #[test]
     fn hops_are_counted_along_the_name() {
         let topics = ["heartbeats", "B.heartbeats", "B.A.heartbeats"];
-        let hops = |alias| topics.iter().filter_map(|topic| policy(".").hops(topic, alias)).min();
+        let hops = |alias| topics.iter().filter_map(|topic| policy(".").hops_from(topic, alias)).min();
         assert_eq!((hops("A"), hops("B"), hops("Q")), (Some(2), Some(1), None));
         let topic = "secondary.primary.heartbeats";
-        assert_eq!(policy(".").hops(topic, "primary"), Some(2));
-        assert_eq!(policy(".").hops(topic, "tertiary"), None);
+        assert_eq!(policy(".").hops_from(topic, "primary"), Some(2));
+        assert_eq!(policy(".").hops_from(topic, "tertiary"), None);
     }
 }

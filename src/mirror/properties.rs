@@ -1,5 +1,5 @@
 //! Resolves `mm2.properties` into the configuration of each flow (`MirrorMakerConfig`) and of each cluster's admin
-//! client.
+//! client. A *flow* copies one source cluster to one target.
 //!
 //! Flow `S->T` gets, from lowest to highest precedence: the top-level keys that the connectors define; `S.*` and `T.*`
 //! as `source.cluster.*` and `target.cluster.*`; and `S->T.*`. Other top-level keys do not reach it.
@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::deployment::FAILURE_KEY;
+use super::deployment::FAILURE_KEY_SUFFIX;
 use super::filter::split_list;
-use crate::format::harmless::{HIDDEN, may_hold_secret, shown_setting};
+use crate::format::harmless::{HIDDEN, may_hold_secret, redacted_setting};
 use crate::format::properties::{Properties, Property};
 use crate::terms::Order;
 
@@ -84,13 +84,10 @@ pub(super) const FLOW_KEYS: &[&str] = &[
 /// The prefixes of top-level keys that reach every flow.
 const TOP_LEVEL_PREFIXES: &[&str] = &["config.providers", "replication.policy", "ssl.", "sasl."];
 /// The prefixes of cluster-level keys that address one kind of client.
-const CLIENTS: &[&str] = &["producer", "consumer", "admin"];
+const CLIENT_KINDS: &[&str] = &["producer", "consumer", "admin"];
 
-/// The prefixes of the top-level keys that MirrorMaker 2 passes to its clients.
-const CLIENT_KEY_PREFIXES: [&str; 4] = ["bootstrap.servers", "security.protocol", "ssl.", "sasl."];
-
-/// The settings that the model reads besides those of a flow. It needs their values as written, also invalid ones.
-const MODEL_KEYS: [&str; 19] = [
+/// The settings that krescue evaluates besides `FLOW_KEYS`. They are not masked, because it needs their exact values.
+const EVALUATED_KEYS: [&str; 19] = [
     "bootstrap.servers",
     "cluster.alias",
     "clusters",
@@ -105,7 +102,7 @@ const MODEL_KEYS: [&str; 19] = [
     "offset.flush.interval.ms",
     "replication.policy.class",
     "replication.policy.separator",
-    FAILURE_KEY,
+    FAILURE_KEY_SUFFIX,
     "storage.replication.factor",
     "storage.topic",
     "topic.blacklist",
@@ -150,16 +147,16 @@ impl MirrorProperties {
         let lines: Vec<&[u8]> = text.split(|byte| *byte == b'\n').collect();
         let mut by_key: BTreeMap<&str, MirrorProperty> = BTreeMap::new();
         for entry in &properties.entries {
-            let earlier_lines = by_key.remove(entry.key.as_str()).map_or_else(Vec::new, |was| {
-                let mut lines = was.earlier_lines;
-                lines.push(was.line);
-                lines
-            });
-            let (key, value) = masked((entry.key.clone(), entry.value.clone()));
+            let mut earlier_lines = Vec::new();
+            if let Some(overridden) = by_key.remove(entry.key.as_str()) {
+                earlier_lines = overridden.earlier_lines;
+                earlier_lines.push(overridden.line);
+            }
+            let (key, value) = mask_property((entry.key.clone(), entry.value.clone()));
             let lost_backslash = loses_backslash(&lines, entry.line);
             by_key.insert(&entry.key, MirrorProperty { key, value, line: entry.line, earlier_lines, lost_backslash });
         }
-        // Sort again, because `masked` may have replaced a key, and `get` does a binary search.
+        // Sort again, because `mask_property` may have replaced a key, and `get` does a binary search.
         let mut properties: Vec<MirrorProperty> = by_key.into_values().collect();
         properties.order_by(|a, b| a.key.cmp(&b.key));
         Self { file: file.into(), properties }
@@ -175,20 +172,19 @@ impl MirrorProperties {
         self.get(key).map(|property| property.value.trim())
     }
 
-    /// Returns `FILE:LINE`.
-    pub(super) fn place(&self, line: usize) -> String {
+    pub(super) fn file_and_line(&self, line: usize) -> String {
         format!("{}:{line}", self.file)
     }
 
     /// Returns the aliases in the order of the file, each once.
-    pub(crate) fn aliases(&self) -> Vec<String> {
+    pub(crate) fn cluster_aliases(&self) -> Vec<String> {
         let list = self.get("clusters").map_or("", |property| property.value.as_str());
         let mut seen = BTreeSet::new();
         split_list(list).into_iter().filter(|alias| seen.insert(alias.clone())).collect()
     }
 
     /// Returns a cluster's `bootstrap.servers`: its own, else the top level's.
-    pub fn bootstrap(&self, alias: &str) -> Option<&MirrorProperty> {
+    pub fn bootstrap_servers(&self, alias: &str) -> Option<&MirrorProperty> {
         self.get(&format!("{alias}.bootstrap.servers")).or_else(|| self.get("bootstrap.servers"))
     }
 
@@ -205,36 +201,36 @@ impl MirrorProperties {
             }
         }
         for (alias, role) in [(source, "source"), (target, "target")] {
-            for (key, property) in self.below(&format!("{alias}.")) {
-                let client = CLIENTS.iter().any(|client| key.starts_with(client));
-                let infix = if client { "" } else { "cluster." };
+            for (key, property) in self.under_prefix(&format!("{alias}.")) {
+                let is_for_client = CLIENT_KINDS.iter().any(|client| key.starts_with(client));
+                let infix = if is_for_client { "" } else { "cluster." };
                 put(format!("{role}.{infix}{key}"), property);
             }
         }
-        for (key, property) in self.below(&format!("{source}->{target}.")) {
+        for (key, property) in self.under_prefix(&format!("{source}->{target}.")) {
             put(key.to_owned(), property);
         }
         config
     }
 
     /// Returns the properties whose key starts with `prefix`, with the prefix removed.
-    pub fn below<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a MirrorProperty)> {
+    pub fn under_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a MirrorProperty)> {
         self.properties.iter().filter_map(move |property| Some((property.key.strip_prefix(prefix)?, property)))
     }
 
     /// Returns whether the workers of a dedicated MirrorMaker 2 can reach each other.
     pub(super) fn has_internal_rest(&self) -> bool {
-        self.is_loosely_true("dedicated.mode.enable.internal.rest") == Some(true)
+        self.is_true_untrimmed("dedicated.mode.enable.internal.rest") == Some(true)
     }
 
-    /// Returns whether `key` is `true` as the flow activation reads it: case is ignored, but spaces are not trimmed.
-    /// Returns `None` if the key is not set.
-    pub(crate) fn is_loosely_true(&self, key: &str) -> Option<bool> {
+    /// Returns whether `key` is `true` as MirrorMaker 2 reads it to decide which flows get a worker: case is ignored,
+    /// but spaces are not trimmed. Returns `None` if the key is not set.
+    pub(crate) fn is_true_untrimmed(&self, key: &str) -> Option<bool> {
         self.get(key).map(|property| property.value.eq_ignore_ascii_case("true"))
     }
 }
 
-/// Returns whether Java drops a backslash in line `first` or its continuation lines.
+/// Returns whether Java drops a backslash that looks like a regex escape, in line `first` or its continuation lines.
 fn loses_backslash(lines: &[&[u8]], first: usize) -> bool {
     for line in lines.iter().skip(first.saturating_sub(1)) {
         let mut bytes = line.trim_ascii_end().iter().copied();
@@ -255,7 +251,6 @@ fn loses_backslash(lines: &[&[u8]], first: usize) -> bool {
     false
 }
 
-/// Returns whether a top-level key reaches every flow.
 pub(crate) fn reaches_every_flow(key: &str) -> bool {
     FLOW_KEYS.contains(&key) || TOP_LEVEL_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
@@ -265,44 +260,48 @@ pub(crate) fn reaches_every_flow(key: &str) -> bool {
 /// From lowest to highest precedence: a flow's `source.cluster.` (`target.cluster.`) and `admin.` keys, the top level,
 /// the cluster's own keys, the cluster's `admin.` keys, and a flow's `source.admin.` (`target.admin.`) keys. The top
 /// level and the cluster override a flow's plain keys because MirrorMaker 2 copies them to `admin.` first.
-pub(crate) fn client_properties(mm2: &Properties, alias: &str) -> Properties {
+pub(crate) fn admin_client_properties(mm2: &Properties, alias: &str) -> Properties {
     let aliases = mm2.entries.iter().rfind(|entry| entry.key == "clusters");
     let aliases = aliases.map_or_else(Vec::new, |entry| split_list(&entry.value));
     let others = aliases.iter().filter(|other| *other != alias);
     let flows: Vec<(String, &str)> = others
         .flat_map(|other| [(format!("{alias}->{other}."), "source."), (format!("{other}->{alias}."), "target.")])
         .collect();
-    let mut known: BTreeMap<&str, &Property> = BTreeMap::new();
-    let mut take = |prefix: &str, only_common: bool| {
+    let mut effective: BTreeMap<&str, &Property> = BTreeMap::new();
+    let mut override_with = |prefix: &str, accepts: fn(&str) -> bool| {
         for entry in &mm2.entries {
-            let Some(key) = entry.key.strip_prefix(prefix) else {
-                continue;
-            };
-            if !only_common || CLIENT_KEY_PREFIXES.iter().any(|common| key.starts_with(common)) {
-                known.insert(key, entry);
+            if let Some(key) = entry.key.strip_prefix(prefix)
+                && accepts(key)
+            {
+                effective.insert(key, entry);
             }
         }
     };
     for (flow, role) in &flows {
-        take(&format!("{flow}{role}cluster."), true);
-        take(&format!("{flow}admin."), false);
+        override_with(&format!("{flow}{role}cluster."), is_client_key);
+        override_with(&format!("{flow}admin."), |_| true);
     }
-    take("", true);
-    take(&format!("{alias}."), true);
-    take(&format!("{alias}.admin."), false);
+    override_with("", is_client_key);
+    override_with(&format!("{alias}."), is_client_key);
+    override_with(&format!("{alias}.admin."), |_| true);
     for (flow, role) in &flows {
-        take(&format!("{flow}{role}admin."), false);
+        override_with(&format!("{flow}{role}admin."), |_| true);
     }
-    let entries = known.into_iter().map(|(key, entry)| Property { key: key.to_owned(), ..entry.clone() });
+    let entries = effective.into_iter().map(|(key, entry)| Property { key: key.to_owned(), ..entry.clone() });
     Properties { entries: entries.collect() }
 }
 
-/// Returns the property as it may be shown: a setting that the model reads, or one that `dump` would show.
-pub(super) fn masked((key, value): (String, String)) -> (String, String) {
+/// Returns whether MirrorMaker 2 passes a top-level or cluster-level key to its clients.
+fn is_client_key(key: &str) -> bool {
+    ["bootstrap.servers", "security.protocol", "ssl.", "sasl."].iter().any(|prefix| key.starts_with(prefix))
+}
+
+/// Returns the property with anything hidden that may be a secret.
+pub(super) fn mask_property((key, value): (String, String)) -> (String, String) {
     // A space in `A -> B.enabled = true` ends the key, and the real setting is in the value.
     if value.trim_start().starts_with("->") {
         let value = match value.split_once('=') {
-            Some((name, rest)) => format!("{name}={}", shown_value(name.trim_end(), rest)),
+            Some((name, rest)) => format!("{name}={}", mask_value(name.trim_end(), rest)),
             None => format!("-> {HIDDEN}"),
         };
         return (key, value);
@@ -311,17 +310,18 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
     if !key.contains('.') && !key.bytes().all(|byte| byte.is_ascii_lowercase()) {
         return (HIDDEN.to_owned(), HIDDEN.to_owned());
     }
-    let value = shown_value(&key, &value).to_owned();
+    let value = mask_value(&key, &value).to_owned();
     (key, value)
 }
 
-/// Returns `value` as it is for a key that krescue evaluates, with any harmless prefix. Other values may be hidden.
-fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
-    let mut prefixes = FLOW_KEYS.iter().copied().chain(MODEL_KEYS).filter_map(|known| key.strip_suffix(known));
+/// Hides `value` if it may be a secret. A key that krescue evaluates keeps its value, even after a prefix such as
+/// `A->B.`, unless that prefix suggests a secret.
+fn mask_value<'a>(key: &'a str, value: &'a str) -> &'a str {
+    let mut prefixes = FLOW_KEYS.iter().copied().chain(EVALUATED_KEYS).filter_map(|name| key.strip_suffix(name));
     if prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.') && !may_hold_secret(prefix)) {
         value
     } else {
-        shown_setting(key, value).1
+        redacted_setting(key, value).1
     }
 }
 
@@ -363,7 +363,7 @@ mod tests {
         let property = file.get("topics").unwrap();
         assert_eq!((property.value.as_str(), property.line), ("d", 4));
         assert_eq!(property.earlier_lines, [1, 2]);
-        assert_eq!(properties("clusters = b, a,b").aliases(), ["b", "a"]);
+        assert_eq!(properties("clusters = b, a,b").cluster_aliases(), ["b", "a"]);
     }
 
     #[test]
@@ -380,7 +380,7 @@ mod tests {
 
     fn client_value(text: &str, key: &str) -> Option<String> {
         let mm2 = Properties::parse(format!("clusters = a, b, c\n{text}").as_bytes()).unwrap();
-        let all = client_properties(&mm2, "a").entries;
+        let all = admin_client_properties(&mm2, "a").entries;
         let found = all.iter().find(|entry| entry.key == key)?;
         Some(found.value.clone())
     }

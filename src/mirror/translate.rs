@@ -1,4 +1,5 @@
-//! Translates group commits from the source to the target.
+//! Translates group commits from the source of a MirrorMaker 2 flow to its target. A *sync* pairs a record's offsets on
+//! the source (upstream) and on the target (downstream), and a *checkpoint* is a stored translation.
 //!
 //! The result is what `RemoteClusterUtils` would return after MirrorMaker 2's next pass: the retained syncs are loaded
 //! as at its startup, and then its rule for writing checkpoints is applied.
@@ -7,39 +8,35 @@ use super::content::{CheckpointFact, GroupFacts};
 use super::facts::MirrorFacts;
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowState};
-use super::syncs::{PartitionSyncs, SyncPair, Translated};
+use super::syncs::{PartitionSyncs, SyncPair, SyncTranslation};
 use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// One commit and its translation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Translation {
     pub group: String,
-    /// The topic by its name on the source.
     pub topic: String,
     pub partition: i32,
     /// The topic by its name on the target; `None` where the policy is not known.
     pub remote_topic: Option<String>,
-    /// The committed offset on the source.
-    pub upstream: Offset,
+    pub source_commit: Offset,
     pub committed_at: Option<Timestamp>,
     /// The translation by the retained syncs; `None` if the offset syncs topic was not read.
-    pub translated: Option<Translated>,
+    pub by_syncs: Option<SyncTranslation>,
     pub checkpoint: Option<CheckpointFact>,
     /// The offset that `RemoteClusterUtils` would return; `None` if there would be no checkpoint.
-    pub downstream: Option<Offset>,
-    /// The reason for the value of `downstream`.
-    pub why: TranslationReason,
+    pub target_offset: Option<Offset>,
+    pub reason: TranslationReason,
     /// The maximum number of source offsets replayed; `None` if it is unknown.
-    pub read_again: Option<u64>,
+    pub max_replayed: Option<u64>,
 }
 
-/// The reason for a translation's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum TranslationReason {
     /// A sync is exactly at the commit.
     Exact,
     /// The nearest retained sync is before the commit, so the result is the offset right after that sync.
-    BehindSync(SyncPair),
+    AfterSync(SyncPair),
     /// The existing checkpoint is at or past the new translation, so it stays.
     CheckpointStays,
     /// All retained syncs are newer than the commit, and there is no checkpoint.
@@ -48,10 +45,9 @@ pub enum TranslationReason {
     NoSync,
     /// The offset syncs topic was not read, and there is no checkpoint.
     SyncsUnknown,
-    /// The flow writes no checkpoints.
-    NotEmitted,
+    CheckpointsDisabled,
     /// The partition has no sync, and a release up to 3.2 writes the commit as it is (KAFKA-12635).
-    TakenOver,
+    WrittenUntranslated,
 }
 
 /// Why a flow's commits cannot be translated at all.
@@ -67,7 +63,7 @@ pub enum CannotTranslate {
 
 /// Translates the commits of a flow's source that its filters let pass, in the order of group, topic, partition; an
 /// inactive flow has none.
-pub fn translations(facts: &MirrorFacts, flow: &Flow) -> Result<Vec<Translation>, CannotTranslate> {
+pub fn translate_commits(facts: &MirrorFacts, flow: &Flow) -> Result<Vec<Translation>, CannotTranslate> {
     if flow.state != FlowState::Active {
         return Ok(vec![]);
     }
@@ -76,11 +72,11 @@ pub fn translations(facts: &MirrorFacts, flow: &Flow) -> Result<Vec<Translation>
     let groups = source.groups().ok_or_else(|| CannotTranslate::NoGroups(alias.clone()))?;
     let mut all = vec![];
     for (name, group) in groups {
-        if !is_consumer_group(group) || !passes(&flow.filter_group(name), "groups", name, flow)? {
+        if !is_consumer_group(group) || !is_included(&flow.filter_group(name), "groups", name, flow)? {
             continue;
         }
         for (topic, partitions) in &group.commits {
-            if !passes(&flow.filter_topic(topic), "topics", topic, flow)? {
+            if !is_included(&flow.filter_topic(topic), "topics", topic, flow)? {
                 continue;
             }
             for (partition, commit) in partitions {
@@ -97,10 +93,11 @@ pub(crate) fn is_consumer_group(group: &GroupFacts) -> bool {
     group.protocol_type.as_deref().is_none_or(|kind| kind.is_empty() || kind == "consumer")
 }
 
-fn passes(taken: &FilterResult, key: &str, name: &str, flow: &Flow) -> Result<bool, CannotTranslate> {
-    taken.known().ok_or_else(|| {
-        let filter = if key == "groups" { &flow.groups } else { &flow.topics };
-        let cause = filter.error().map_or_else(
+/// Returns whether the filter `key` (`groups` or `topics`) includes `name`. Fails if its `result` is unknown.
+fn is_included(result: &FilterResult, key: &str, name: &str, flow: &Flow) -> Result<bool, CannotTranslate> {
+    result.is_included().ok_or_else(|| {
+        let filter = if key == "groups" { &flow.group_filter } else { &flow.topic_filter };
+        let cause = filter.pattern_error().map_or_else(
             || format!("cannot evaluate {key}.exclude or a custom filter class for \"{name}\""),
             ToString::to_string,
         );
@@ -118,24 +115,26 @@ pub fn translate(
 ) -> Translation {
     let remote_topic = flow.checkpoint_topic_name(topic);
     let syncs = partition_syncs(facts, flow, topic, partition);
-    let translated =
-        syncs.as_ref().map(|syncs| syncs.map_or(Translated::NoSync, |syncs| syncs.store.translate(commit)));
+    let by_syncs =
+        syncs.as_ref().map(|syncs| syncs.map_or(SyncTranslation::NoSync, |syncs| syncs.store.translate(commit)));
     let checkpoint =
         remote_topic.as_deref().and_then(|remote| known_checkpoint(facts, flow, (group, remote, partition))).cloned();
     let emits = flow.emits_checkpoints();
-    let takes_over = translated == Some(Translated::NoSync) && flow.version < KafkaVersion::new(3, 3, 0);
-    let fresh = if emits { translated.and_then(Translated::downstream).or(takes_over.then_some(commit)) } else { None };
-    let (downstream, why) = next_checkpoint(flow, commit, fresh, checkpoint.as_ref());
-    let why = match why {
-        Some(why) => why,
-        None if !emits => TranslationReason::NotEmitted,
-        None => match translated {
+    // Without a sync, releases up to 3.2 write the commit as it is (KAFKA-12635).
+    let is_untranslated = by_syncs == Some(SyncTranslation::NoSync) && flow.version < KafkaVersion::new(3, 3, 0);
+    let new_offset =
+        if emits { by_syncs.and_then(SyncTranslation::downstream).or(is_untranslated.then_some(commit)) } else { None };
+    let (target_offset, reason_to_stay) = next_checkpoint(flow, commit, new_offset, checkpoint.as_ref());
+    let reason = match reason_to_stay {
+        Some(reason) => reason,
+        None if !emits => TranslationReason::CheckpointsDisabled,
+        None => match by_syncs {
             None => TranslationReason::SyncsUnknown,
-            Some(Translated::NoSync) if takes_over => TranslationReason::TakenOver,
-            Some(Translated::NoSync) => TranslationReason::NoSync,
-            Some(Translated::TooOld { .. }) => TranslationReason::TooOld,
-            Some(Translated::At { pair, .. }) if pair.upstream == commit => TranslationReason::Exact,
-            Some(Translated::At { pair, .. }) => TranslationReason::BehindSync(pair),
+            Some(SyncTranslation::NoSync) if is_untranslated => TranslationReason::WrittenUntranslated,
+            Some(SyncTranslation::NoSync) => TranslationReason::NoSync,
+            Some(SyncTranslation::TooOld { .. }) => TranslationReason::TooOld,
+            Some(SyncTranslation::FromSync { pair, .. }) if pair.upstream == commit => TranslationReason::Exact,
+            Some(SyncTranslation::FromSync { pair, .. }) => TranslationReason::AfterSync(pair),
         },
     };
     Translation {
@@ -143,38 +142,35 @@ pub fn translate(
         topic: topic.to_owned(),
         partition,
         remote_topic,
-        upstream: commit,
+        source_commit: commit,
         committed_at: None,
-        translated,
+        by_syncs,
         checkpoint,
-        downstream,
-        why,
-        read_again: downstream.and_then(|at| read_again(syncs.flatten(), commit, at)),
+        target_offset,
+        reason,
+        max_replayed: target_offset.and_then(|at| max_replayed_offsets(syncs.flatten(), commit, at)),
     }
 }
 
-/// Applies MirrorMaker 2's rule for writing checkpoints. A reason is returned only if the old checkpoint stays.
+/// Returns the checkpoint's target offset after MirrorMaker 2's next pass, with a reason if the existing one stays.
 fn next_checkpoint(
     flow: &Flow,
     commit: Offset,
-    fresh: Option<Offset>,
-    last: Option<&CheckpointFact>,
+    new_offset: Option<Offset>,
+    existing: Option<&CheckpointFact>,
 ) -> (Option<Offset>, Option<TranslationReason>) {
-    // Up to 3.4.0 every checkpoint was written.
-    let always = flow.version < KafkaVersion::new(3, 4, 1);
-    match (fresh, last) {
-        (Some(fresh), Some(last)) if !always && last.upstream <= commit && fresh <= last.downstream => {
-            // A checkpoint that equals the new translation is just as exact.
-            let why = (fresh != last.downstream).then_some(TranslationReason::CheckpointStays);
-            (Some(last.downstream), why)
-        }
-        (Some(fresh), _) => (Some(fresh), None),
-        (None, Some(last)) => (Some(last.downstream), Some(TranslationReason::CheckpointStays)),
-        (None, None) => (None, None),
+    let writes_every_checkpoint = flow.version < KafkaVersion::new(3, 4, 1);
+    let Some(existing) = existing else { return (new_offset, None) };
+    let was_rewound = commit < existing.upstream;
+    if new_offset.is_some_and(|offset| writes_every_checkpoint || was_rewound || offset > existing.downstream) {
+        return (new_offset, None);
     }
+    // A checkpoint that equals the new translation is just as exact.
+    let reason = (new_offset != Some(existing.downstream)).then_some(TranslationReason::CheckpointStays);
+    (Some(existing.downstream), reason)
 }
 
-/// Returns the syncs of a partition of the flow's source; `None` where the topic of syncs is not known.
+/// Returns the syncs of a source partition: `None` if the syncs topic was not read, and `Some(None)` if it has none.
 #[expect(clippy::option_option, reason = "the topic or only the partition can lack syncs")]
 pub(crate) fn partition_syncs<'a>(
     facts: &'a MirrorFacts,
@@ -182,7 +178,7 @@ pub(crate) fn partition_syncs<'a>(
     topic: &str,
     partition: i32,
 ) -> Option<Option<&'a PartitionSyncs>> {
-    let (alias, name) = flow.offset_syncs_topic();
+    let (alias, name) = flow.syncs_alias_and_topic();
     let syncs = facts.clusters.get(alias)?.offset_syncs(&name)?;
     Some(syncs.get(topic, partition))
 }
@@ -198,14 +194,15 @@ pub(crate) fn known_checkpoint<'a>(
     checkpoints.get(group)?.get(remote_topic)?.get(&partition)
 }
 
-/// Returns how many of the source's offsets between a position on the target and the commit would be read again, at most.
-pub(crate) fn read_again(syncs: Option<&PartitionSyncs>, commit: Offset, position: Offset) -> Option<u64> {
+/// Returns how many source offsets before `commit` a group reads again, at most, if it resumes at `position` on the
+/// target.
+pub(crate) fn max_replayed_offsets(syncs: Option<&PartitionSyncs>, commit: Offset, position: Offset) -> Option<u64> {
     let pair = syncs?.pair_before_downstream(position)?;
     // Offsets grow at least as fast on the source as on the target, unless another producer writes to the target.
-    let ahead = position.0.checked_sub(pair.downstream.0)?;
-    let upstream = pair.upstream.0.checked_add(ahead)?;
-    let again = commit.0.checked_sub(upstream)?;
-    Some(u64::try_from(again).unwrap_or(0))
+    let after_sync = position.0.checked_sub(pair.downstream.0)?;
+    let position_on_source = pair.upstream.0.checked_add(after_sync)?;
+    let replayed = commit.0.checked_sub(position_on_source)?;
+    Some(u64::try_from(replayed).unwrap_or(0))
 }
 
 #[cfg(test)]

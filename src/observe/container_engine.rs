@@ -22,9 +22,9 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::process::words_in;
+use super::process::read_nul_separated;
 use super::server_log::ContainerExit;
-use super::{open_under, protected_program, read_text, unit_setting};
+use super::{path_under_root, protected_program, read_small_text, unit_setting};
 use crate::terms::{Timestamp, shell};
 
 /// How long an engine may take for one answer.
@@ -32,29 +32,28 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// An engine that has missed that time is not asked again for this long, so that a command waits only once.
 const PAUSE_AFTER_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_POLL: Duration = Duration::from_millis(2);
-/// The most bytes of an answer that are read.
-const MAX_ANSWER: u64 = 64 << 20;
+const MAX_ANSWER_BYTES: u64 = 64 << 20;
 /// Podman has been used on a host that has one of these. Its first command would create them.
 const PODMAN_TRACES: [&str; 2] = ["run/libpod", "var/lib/containers/storage"];
 
-static MAY_ASK: AtomicBool = AtomicBool::new(false);
+static CLIENTS_ALLOWED: AtomicBool = AtomicBool::new(false);
 /// When each engine has last missed the timeout.
 static TIMEOUTS: Mutex<Vec<(ContainerEngine, Instant)>> = Mutex::new(Vec::new());
 
 /// The events of this many seconds before the last exit are read.
 const EVENT_WINDOW_SECONDS: i64 = 3600;
 
-/// A container ends within this many ms of the kill that it cannot do without.
-const MAX_EXIT_MS: i64 = 60_000;
+/// If an out-of-memory kill ends a container, the exit follows within this many ms.
+const MAX_OOM_TO_EXIT_MS: i64 = 60_000;
 
-/// The most lines of output that one request gets. They are about as much as krescue reads of a log file for its last run.
+/// Limits the lines of one request to about as much as krescue reads of a log file for its last run.
 const TAIL_OPTION: &str = "--tail=30000";
 /// A copy of an output that is older than this is brought up to date before it is read.
 const MAX_COPY_AGE: SignedDuration = SignedDuration::from_secs(1);
 /// A copy that has grown beyond this many bytes begins again, like a rotated log.
 const MAX_COPY_LEN: u64 = 64 << 20;
 
-static COPIES: Mutex<Vec<OutputCopy>> = Mutex::new(Vec::new());
+static OUTPUT_COPIES: Mutex<Vec<OutputCopy>> = Mutex::new(Vec::new());
 
 const DAEMON_PROGRAM: &str = "dockerd";
 const DEFAULT_DAEMON_CONFIG: &str = "/etc/docker/daemon.json";
@@ -65,7 +64,7 @@ const MAX_SEARCH_AGE: Duration = Duration::from_secs(1);
 
 /// Lets this process ask the engines. A program that only uses the library runs no client of theirs.
 pub(crate) fn allow_engine_clients() {
-    MAY_ASK.store(true, Ordering::Relaxed);
+    CLIENTS_ALLOWED.store(true, Ordering::Relaxed);
 }
 
 /// A program that runs containers on this host.
@@ -94,7 +93,7 @@ impl ContainerEngine {
     }
 
     /// Keeps a client from talking to the engine of another host.
-    pub(crate) fn keep_local(client: &mut Command) -> &mut Command {
+    pub(crate) fn restrict_to_this_host(client: &mut Command) -> &mut Command {
         for variable in ["DOCKER_HOST", "CONTAINER_HOST", "CONTAINER_CONNECTION"] {
             client.env_remove(variable);
         }
@@ -103,7 +102,7 @@ impl ContainerEngine {
 
     /// Checks whether the host at `root` has this engine, and whether asking it would start or create nothing.
     pub(crate) fn can_be_asked(self, root: &Path) -> bool {
-        if !MAY_ASK.load(Ordering::Relaxed) || root != Path::new("/") {
+        if !CLIENTS_ALLOWED.load(Ordering::Relaxed) || root != Path::new("/") {
             return false;
         }
         match self {
@@ -116,7 +115,7 @@ impl ContainerEngine {
     }
 
     /// Returns what the client prints, or `None` if it fails or takes too long.
-    pub(crate) fn ask(self, arguments: &[&str]) -> Option<String> {
+    pub(crate) fn run_client(self, arguments: &[&str]) -> Option<String> {
         self.run(arguments, |_| Some(Stdio::null()))
     }
 
@@ -125,7 +124,7 @@ impl ContainerEngine {
         if names.is_empty() {
             return Some(Vec::new());
         }
-        let answer = self.ask(&[&[kind, "inspect", "--"], names].concat())?;
+        let answer = self.run_client(&[&[kind, "inspect", "--"], names].concat())?;
         let parsed = serde_json::from_str(&answer).inspect_err(|error| {
             // The message of the error may quote a variable of a container.
             let engine = self.name();
@@ -135,17 +134,18 @@ impl ContainerEngine {
         parsed.ok()
     }
 
-    /// Runs the client. `errors` gets the file of its standard output, and returns its standard error.
-    fn run(self, arguments: &[&str], errors: impl FnOnce(&File) -> Option<Stdio>) -> Option<String> {
+    /// Runs the client with a timeout. `stderr_for` chooses its stderr, given the file of its stdout.
+    fn run(self, arguments: &[&str], stderr_for: impl FnOnce(&File) -> Option<Stdio>) -> Option<String> {
         let timeouts = || TIMEOUTS.lock().unwrap_or_else(PoisonError::into_inner);
         let is_paused = timeouts().iter().any(|(engine, at)| *engine == self && at.elapsed() < PAUSE_AFTER_TIMEOUT);
         if is_paused || !self.can_be_asked(Path::new("/")) {
             return None;
         }
         let mut output = file_in_memory()?;
+        // krescue often runs as root, so it runs only a program that no other user can change.
         let mut client = Command::new(protected_program(self.program())?);
-        Self::keep_local(&mut client).args(arguments).current_dir("/").stdin(Stdio::null());
-        let mut child = client.stderr(errors(&output)?).stdout(output.try_clone().ok()?).spawn().ok()?;
+        Self::restrict_to_this_host(&mut client).args(arguments).current_dir("/").stdin(Stdio::null());
+        let mut child = client.stderr(stderr_for(&output)?).stdout(output.try_clone().ok()?).spawn().ok()?;
         let deadline = Instant::now() + TIMEOUT;
         let status = loop {
             if let Some(status) = child.try_wait().ok()? {
@@ -168,34 +168,35 @@ impl ContainerEngine {
         }
         let mut bytes = Vec::new();
         output.rewind().ok()?;
-        output.take(MAX_ANSWER).read_to_end(&mut bytes).ok()?;
+        output.take(MAX_ANSWER_BYTES).read_to_end(&mut bytes).ok()?;
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Returns the runs of the container `id` up to its exit at `last`, oldest first. Docker keeps only its last 256 events.
-    pub(crate) fn ended_runs(self, id: &str, last: Timestamp) -> Vec<EndedRun> {
-        let since = format!("--since={}", last.0 / 1000 - EVENT_WINDOW_SECONDS);
+    /// Returns the runs of container `id` up to `last_exit`, oldest first. Docker keeps only its last 256 events.
+    pub(crate) fn ended_runs(self, id: &str, last_exit: Timestamp) -> Vec<EndedRun> {
+        let since = format!("--since={}", last_exit.0 / 1000 - EVENT_WINDOW_SECONDS);
         let [end, format] = match self {
             Self::Docker => ["--until=0s", "--format={{json .}}"],
             Self::Podman => ["--stream=false", "--format=json"],
         };
-        runs_in(&self.ask(&["events", &since, end, format, &format!("--filter=container={id}")]).unwrap_or_default())
+        let events = self.run_client(&["events", &since, end, format, &format!("--filter=container={id}")]);
+        ended_runs_in(&events.unwrap_or_default())
     }
 
     /// Returns a file with the last output of a container, if the engine has that. It reaches at least until `exit`.
     pub(crate) fn output_file(self, id: &str, name: &str, exit: Option<Timestamp>) -> Option<PathBuf> {
-        let mut copies = copies();
+        let mut copies = lock_output_copies();
         if let Some(copy) = copies.iter_mut().find(|copy| copy.id == id) {
             if copy.is_old() || exit.is_some_and(|at| at.0 >= copy.asked_at.as_millisecond()) {
-                copy.extend();
+                copy.fetch_new_lines();
             }
             return Some(copy.path());
         }
         let id = id.to_owned();
         let name = name.to_owned();
         let file = file_in_memory()?;
-        let mut copy = OutputCopy { engine: self, id, name, file, asked_at: jiff::Timestamp::MIN, last_line: None };
-        copy.extend()?;
+        let mut copy = OutputCopy { engine: self, id, name, file, asked_at: jiff::Timestamp::MIN, last_line_at: None };
+        copy.fetch_new_lines()?;
         let path = copy.path();
         copies.push(copy);
         Some(path)
@@ -221,12 +222,10 @@ pub(crate) enum StartPhase {
     EntryScript,
 }
 
-/// Returns an empty file that needs no space on a disk.
 fn file_in_memory() -> Option<File> {
     memfd_create("krescue", MemfdFlags::CLOEXEC).ok().map(File::from)
 }
 
-/// One run of a container.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EndedRun {
     pub(crate) exit: ContainerExit,
@@ -235,23 +234,26 @@ pub(crate) struct EndedRun {
 }
 
 /// Turns the engine's events, one JSON object on each line, into the runs that have ended. A run counts as out of
-/// memory if it failed within `MAX_EXIT_MS` of an `oom` event.
-fn runs_in(events: &str) -> Vec<EndedRun> {
+/// memory if it failed within `MAX_OOM_TO_EXIT_MS` of an `oom` event.
+fn ended_runs_in(events: &str) -> Vec<EndedRun> {
     let mut runs = Vec::new();
     let mut started_at = None;
     let mut oom_at = None;
     for event in events.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
         let Some(at) = event_time(&event) else { continue };
         match event.get("Action").or(event.get("Status")).and_then(Value::as_str) {
-            Some("start") => (started_at, oom_at) = (Some(at), None),
+            Some("start") => {
+                started_at = Some(at);
+                oom_at = None;
+            }
             Some("oom") => oom_at = Some(at),
             Some("die" | "died") => {
-                let of_docker = || event.pointer("/Actor/Attributes/exitCode")?.as_str()?.parse().ok();
+                let docker_status = || event.pointer("/Actor/Attributes/exitCode")?.as_str()?.parse().ok();
                 // Podman leaves out a status of 0.
-                let status = of_docker().or_else(|| event.get("ContainerExitCode")?.as_i64()).or(Some(0));
-                let exit = ContainerExit { started_at: started_at.take(), at, status };
+                let status = docker_status().or_else(|| event.get("ContainerExitCode")?.as_i64()).or(Some(0));
+                let exit = ContainerExit { started_at: started_at.take(), ended_at: at, status };
                 // A script fails if its JVM is killed, but a container can also outlive such a kill.
-                let follows_kill = oom_at.is_some_and(|oom: Timestamp| at.0 - oom.0 < MAX_EXIT_MS);
+                let follows_kill = oom_at.is_some_and(|oom: Timestamp| at.0 - oom.0 < MAX_OOM_TO_EXIT_MS);
                 runs.push(EndedRun { exit, is_out_of_memory: follows_kill && !exit.is_clean() });
             }
             _ => {}
@@ -261,21 +263,20 @@ fn runs_in(events: &str) -> Vec<EndedRun> {
 }
 
 fn event_time(event: &Value) -> Option<Timestamp> {
-    let of_podman_4 = || Some(event.get("Time")?.as_str()?.parse::<jiff::Timestamp>().ok()?.as_millisecond());
+    let podman_4_time = || Some(event.get("Time")?.as_str()?.parse::<jiff::Timestamp>().ok()?.as_millisecond());
     let nanoseconds = event.get("timeNano").and_then(Value::as_i64);
-    nanoseconds.map(|nanoseconds| nanoseconds / 1_000_000).or_else(of_podman_4).map(Timestamp)
+    nanoseconds.map(|nanoseconds| nanoseconds / 1_000_000).or_else(podman_4_time).map(Timestamp)
 }
 
-/// A copy in memory of a container's output.
+/// A container's output, copied from the engine's `logs` command into a file in memory.
 struct OutputCopy {
     engine: ContainerEngine,
     id: String,
     name: String,
     file: File,
-    /// When the engine was last asked.
     asked_at: jiff::Timestamp,
-    /// The engine's time of the last line.
-    last_line: Option<jiff::Timestamp>,
+    /// This time is by the engine's clock.
+    last_line_at: Option<jiff::Timestamp>,
 }
 
 impl OutputCopy {
@@ -288,54 +289,53 @@ impl OutputCopy {
     }
 
     /// Appends the lines that the container has printed since the last one in the copy.
-    fn extend(&mut self) -> Option<()> {
+    fn fetch_new_lines(&mut self) -> Option<()> {
         self.asked_at = jiff::Timestamp::now();
-        let known = self.last_line;
-        let since = known.map(|at| format!("--since={at}"));
+        let copied_until = self.last_line_at;
+        let since = copied_until.map(|at| format!("--since={at}"));
         let options = ["logs", "--timestamps", TAIL_OPTION].into_iter().chain(since.as_deref());
         let arguments: Vec<&str> = options.chain([self.id.as_str()]).collect();
         // The client passes on what the container wrote to its standard error.
         let answer = self.engine.run(&arguments, |output| output.try_clone().ok().map(Stdio::from))?;
-        let mut new = String::new();
+        let mut new_lines = String::new();
         for line in answer.lines() {
             let time = line.split(' ').next().and_then(|word| word.parse::<jiff::Timestamp>().ok());
-            if time > known {
-                new.extend([line, "\n"]);
-                self.last_line = self.last_line.max(time);
+            if time > copied_until {
+                new_lines.extend([line, "\n"]);
+                self.last_line_at = self.last_line_at.max(time);
             }
         }
-        if new.is_empty() {
+        if new_lines.is_empty() {
             return Some(());
         }
         if self.file.metadata().ok()?.len() > MAX_COPY_LEN {
             self.file.set_len(0).and_then(|()| self.file.rewind()).ok()?;
         }
-        self.file.write_all(new.as_bytes()).ok()?;
+        self.file.write_all(new_lines.as_bytes()).ok()?;
         // Readers take the mtime for the time of the last line.
-        self.file.set_modified(self.last_line?.try_into().ok()?).ok()
+        self.file.set_modified(self.last_line_at?.try_into().ok()?).ok()
     }
 }
 
-fn copies() -> MutexGuard<'static, Vec<OutputCopy>> {
-    COPIES.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock_output_copies() -> MutexGuard<'static, Vec<OutputCopy>> {
+    OUTPUT_COPIES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Adds the new lines to `log`, if that is the copy of a container's output.
-pub(crate) fn refresh_output(log: &Path) {
-    if let Some(copy) = copies().iter_mut().find(|copy| copy.path() == log && copy.is_old()) {
-        copy.extend();
+pub(crate) fn refresh_output_copy(log: &Path) {
+    if let Some(copy) = lock_output_copies().iter_mut().find(|copy| copy.path() == log && copy.is_old()) {
+        copy.fetch_new_lines();
     }
 }
 
 /// Returns what the operator knows `log` as. Only this process can open a copy.
-pub(crate) fn log_name(log: &Path) -> String {
-    match copies().iter().find(|copy| copy.path() == log) {
+pub(crate) fn log_display_name(log: &Path) -> String {
+    match lock_output_copies().iter().find(|copy| copy.path() == log) {
         Some(copy) => format!("the output of `{} logs {}`", copy.engine.program(), shell::quote(&copy.name)),
         None => log.display().to_string(),
     }
 }
 
-/// Docker's daemon on this host.
 #[derive(Clone)]
 struct Daemon {
     is_running: bool,
@@ -343,7 +343,8 @@ struct Daemon {
 }
 
 impl Daemon {
-    fn of(root: &Path) -> Self {
+    /// Works like `find`, but reuses a recent result for the real host.
+    fn cached(root: &Path) -> Self {
         static LAST: Mutex<Option<(Instant, Daemon)>> = Mutex::new(None);
         if root != Path::new("/") {
             return Self::find(root);
@@ -353,19 +354,20 @@ impl Daemon {
         last.get_or_insert_with(|| (Instant::now(), Self::find(root))).1.clone()
     }
 
+    /// Takes the data root from the daemon's command line, then from its `daemon.json`, then from the defaults.
     fn find(root: &Path) -> Self {
         let running = dockerd_command(&root.join("proc"));
         let is_running = running.is_some();
-        let of_unit = || shlex::split(&unit_setting(root, "docker.service", "ExecStart")?.value);
-        let command = running.or_else(of_unit).unwrap_or_default();
+        let unit_command = || shlex::split(&unit_setting(root, "docker.service", "ExecStart")?.value);
+        let command = running.or_else(unit_command).unwrap_or_default();
         let configured = || {
             let file = path_option(&command, &["--config-file"]).unwrap_or_else(|| DEFAULT_DAEMON_CONFIG.into());
-            let settings: Value = serde_json::from_str(&read_text(&open_under(root, &file)).ok()?).ok()?;
+            let settings: Value = serde_json::from_str(&read_small_text(&path_under_root(root, &file)).ok()?).ok()?;
             Some(PathBuf::from(settings.get("data-root").or(settings.get("graph"))?.as_str()?))
         };
         let named = path_option(&command, &["--data-root", "--graph", "-g"]).or_else(configured);
         let dirs = named.map_or_else(|| vec![DEFAULT_DATA_ROOT.into(), SNAP_DATA_ROOT.into()], |dir| vec![dir]);
-        let mut dirs = dirs.into_iter().map(|dir: PathBuf| open_under(root, &dir));
+        let mut dirs = dirs.into_iter().map(|dir: PathBuf| path_under_root(root, &dir));
         let first = dirs.next().unwrap_or_default();
         let data_root = if first.exists() { first } else { dirs.find(|dir| dir.exists()).unwrap_or(first) };
         Self { is_running, data_root }
@@ -373,11 +375,11 @@ impl Daemon {
 }
 
 pub(crate) fn is_dockerd_running(root: &Path) -> bool {
-    Daemon::of(root).is_running
+    Daemon::cached(root).is_running
 }
 
-pub(crate) fn docker_dir(root: &Path) -> PathBuf {
-    Daemon::of(root).data_root
+pub(crate) fn docker_data_root(root: &Path) -> PathBuf {
+    Daemon::cached(root).data_root
 }
 
 /// Returns the absolute path that the last of the options `names` has in `command`.
@@ -405,7 +407,7 @@ fn dockerd_command(proc: &Path) -> Option<Vec<String>> {
         let user = status.lines().find_map(|line| line.strip_prefix("Uid:"))?.split_whitespace().next()?;
         let is_nested = namespace(&dir).is_some_and(|theirs| Some(theirs) != ours);
         // A process that has ended has no command line.
-        let command = words_in(&dir.join("cmdline"));
+        let command = read_nul_separated(&dir.join("cmdline"));
         (user == "0" && !is_nested && !command.is_empty()).then_some(command)
     })
 }
@@ -426,9 +428,11 @@ mod tests {
             {"ContainerExitCode":1,"Status":"died","Time":"1970-01-01T00:00:05Z"}
             {"Status":"died","Time":"1970-01-01T00:00:07Z"}"#;
         let summary = |events| -> Vec<_> {
-            let runs = runs_in(events).into_iter();
-            runs.map(|run| (run.exit.started_at.map(|at| at.0), run.exit.at.0, run.exit.status, run.is_out_of_memory))
-                .collect()
+            let runs = ended_runs_in(events).into_iter();
+            runs.map(|run| {
+                (run.exit.started_at.map(|at| at.0), run.exit.ended_at.0, run.exit.status, run.is_out_of_memory)
+            })
+            .collect()
         };
         assert_eq!(summary(docker), [(None, 2000, Some(137), true), (Some(3000), 95000, Some(1), false)]);
         assert_eq!(summary(podman), [(Some(3000), 5000, Some(1), false), (None, 7000, Some(0), false)]);
@@ -459,7 +463,11 @@ mod tests {
             write(root, "proc/7/comm", "dockerd\n");
             write(root, "proc/7/status", &format!("Name:\tdockerd\nUid:\t{user}\t0\t0\t0\n"));
             write(root, "proc/7/cmdline", &format!("dockerd {arguments}").replace(' ', "\0"));
-            assert_eq!((docker_dir(root), is_dockerd_running(root)), (root.join(expected), user == 0), "{arguments}");
+            assert_eq!(
+                (docker_data_root(root), is_dockerd_running(root)),
+                (root.join(expected), user == 0),
+                "{arguments}"
+            );
         }
     }
 }

@@ -2,72 +2,74 @@
 
 use std::path::Path;
 
-use super::process::words_in;
-use super::unit::Service;
+use super::process::read_nul_separated;
+use super::unit::UnitService;
 
-/// A heap limit and its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Heap {
+pub(crate) struct JvmHeapLimit {
     /// The limit in bytes (`-Xmx`).
     pub bytes: u64,
     /// A description of where the limit is set.
     pub source: String,
 }
 
-impl Heap {
+impl JvmHeapLimit {
     /// Returns the heap of a broker started from this environment, by hand or as a container's command; `None` if
     /// `KAFKA_HEAP_OPTS` sets no limit.
-    pub(crate) fn of_session() -> Option<Self> {
+    pub(crate) fn from_environment() -> Option<Self> {
         let options = std::env::var("KAFKA_HEAP_OPTS").ok()?;
         Some(Self {
-            bytes: last_limit(options.split_whitespace())?,
+            bytes: last_xmx(options.split_whitespace())?,
             source: "KAFKA_HEAP_OPTS of this shell; the broker's may differ".to_owned(),
         })
     }
 }
 
-/// The default heap of `kafka-server-start.sh`.
 const SCRIPT_DEFAULT_HEAP: u64 = 1 << 30;
-const SCRIPT: &str = "kafka-server-start.sh";
+const START_SCRIPT: &str = "kafka-server-start.sh";
 
 /// Returns the heap of the broker that runs as process `pid` or is started by `unit`. `root` is `/`, except in tests.
 /// If neither sets a limit, the result is `None` and Java takes a share of the host's memory.
-pub(crate) fn heap_of(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Heap> {
+pub(crate) fn heap_limit_of(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<JvmHeapLimit> {
     let of_process = pid.and_then(|pid| {
-        let words = words_in(&root.join(format!("proc/{pid}/cmdline")));
-        Some(Heap { bytes: last_limit(words.iter().map(String::as_str))?, source: format!("-Xmx of process {pid}") })
+        let words = read_nul_separated(&root.join(format!("proc/{pid}/cmdline")));
+        Some(JvmHeapLimit {
+            bytes: last_xmx(words.iter().map(String::as_str))?,
+            source: format!("-Xmx of process {pid}"),
+        })
     });
-    of_process.or_else(|| of_unit(root, unit?))
+    of_process.or_else(|| heap_of_unit(root, unit?))
 }
 
-fn of_unit(root: &Path, unit: &str) -> Option<Heap> {
-    let service = Service::read(root, unit);
+/// Looks in `KAFKA_HEAP_OPTS`, then in the command. The script's default counts only if every file could be read.
+fn heap_of_unit(root: &Path, unit: &str) -> Option<JvmHeapLimit> {
+    let service = UnitService::read(root, unit);
     if let Some(options) = service.environment.get("KAFKA_HEAP_OPTS")
-        && let Some(bytes) = last_limit(options.value.split_whitespace())
+        && let Some(bytes) = last_xmx(options.value.split_whitespace())
     {
         let source = match &options.file {
             Some(file) => format!("KAFKA_HEAP_OPTS in {}", file.display()),
             None => format!("KAFKA_HEAP_OPTS of {unit}"),
         };
-        return Some(Heap { bytes, source });
+        return Some(JvmHeapLimit { bytes, source });
     }
-    let command = service.command();
-    if let Some(bytes) = last_limit(command.iter().map(String::as_str)) {
-        return Some(Heap { bytes, source: format!("-Xmx in ExecStart= of {unit}") });
+    let command = service.start_words();
+    if let Some(bytes) = last_xmx(command.iter().map(String::as_str)) {
+        return Some(JvmHeapLimit { bytes, source: format!("-Xmx in ExecStart= of {unit}") });
     }
-    let has_default = service.unreadable.is_empty() && command.iter().any(|word| word.ends_with(SCRIPT));
-    let source = format!("the default of {SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS");
-    has_default.then_some(Heap { bytes: SCRIPT_DEFAULT_HEAP, source })
+    let uses_script_default = service.unreadable.is_empty() && command.iter().any(|word| word.ends_with(START_SCRIPT));
+    let source = format!("the default of {START_SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS");
+    uses_script_default.then_some(JvmHeapLimit { bytes: SCRIPT_DEFAULT_HEAP, source })
 }
 
 /// Returns the last `-Xmx` option, which is the one that Java uses.
-fn last_limit<'a>(options: impl Iterator<Item = &'a str>) -> Option<u64> {
-    let limits = options.filter_map(|option| bytes(option.strip_prefix("-Xmx")?));
+fn last_xmx<'a>(options: impl Iterator<Item = &'a str>) -> Option<u64> {
+    let limits = options.filter_map(|option| parse_size(option.strip_prefix("-Xmx")?));
     limits.last()
 }
 
 /// Parses `4g`, `512M`, `1073741824`.
-fn bytes(text: &str) -> Option<u64> {
+fn parse_size(text: &str) -> Option<u64> {
     let (digits, unit) = match text.char_indices().last()? {
         (at, last) if last.is_ascii_alphabetic() => (text.get(..at)?, last.to_ascii_lowercase()),
         _ => (text, 'b'),
@@ -98,7 +100,7 @@ mod tests {
         let unit = |more: &str| {
             let text = format!("[Service]\n{more}{exec}");
             fs::write(dir.join("kafka.service"), text).unwrap();
-            let heap = heap_of(tmp.path(), Some("kafka.service"), Some(7)).unwrap();
+            let heap = heap_limit_of(tmp.path(), Some("kafka.service"), Some(7)).unwrap();
             (heap.bytes, heap.source)
         };
         let (bytes, source) = unit("");
@@ -115,7 +117,7 @@ mod tests {
         fs::create_dir_all(&proc).unwrap();
         fs::write(proc.join("cmdline"), "java\0-Xmx1g\0-Xmx2048m\0kafka.Kafka\0").unwrap();
         assert_eq!(unit(more), (2 << 30, "-Xmx of process 7".to_owned()));
-        assert_eq!(heap_of(tmp.path(), None, None), None);
+        assert_eq!(heap_limit_of(tmp.path(), None, None), None);
     }
 
     #[test]
@@ -131,7 +133,7 @@ mod tests {
             ("4x", None),
             ("99999999999999999999g", None),
         ] {
-            assert_eq!(bytes(text), is, "{text}");
+            assert_eq!(parse_size(text), is, "{text}");
         }
     }
 }

@@ -2,17 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
-use super::unit::list;
+use super::unit::list_by_suffix;
 use crate::terms::KafkaVersion;
 
-/// A release and the jar that names it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JarVersion {
     /// Apache Kafka's release.
     pub version: KafkaVersion,
     pub jar: String,
     /// The vendor's version, if it differs from Apache's.
-    pub vendor: Option<String>,
+    pub vendor_version: Option<String>,
 }
 
 /// Returns the release that a jar's name gives: `kafka_2.13-4.4.0.jar`, `kafka-server-4.4.0.jar`,
@@ -32,40 +31,38 @@ pub fn version_of_jar_name(name: &str) -> Option<JarVersion> {
     if !version.starts_with(|c: char| c.is_ascii_digit()) {
         return None;
     }
-    let own: KafkaVersion = version.parse().ok()?;
-    let vendor = if KafkaVersion::is_of_confluent(version) {
+    let release: KafkaVersion = version.parse().ok()?;
+    let vendor_version = if KafkaVersion::is_of_confluent(version) {
         Some(format!("Confluent Platform {version}"))
     } else {
-        (version != own.to_string()).then(|| version.to_owned())
+        (version != release.to_string()).then(|| version.to_owned())
     };
-    Some(JarVersion { version: own, jar: name.to_owned(), vendor })
+    Some(JarVersion { version: release, jar: name.to_owned(), vendor_version })
 }
 
-/// Returns the release that a class path names. `under` maps the dir of a `*` entry into the process's root.
-///
-/// The broker's own jar takes precedence over library jars, which a plugin may bring in another release.
-pub(crate) fn version_of_class_path(class_path: &str, under: &dyn Fn(&Path) -> PathBuf) -> Option<JarVersion> {
+/// Returns the release that a class path names. `resolve_dir` maps the dir of a `*` entry into the process's root.
+pub(crate) fn version_of_class_path(class_path: &str, resolve_dir: &dyn Fn(&Path) -> PathBuf) -> Option<JarVersion> {
     let mut names = Vec::new();
     for entry in class_path.split(':').filter(|entry| !entry.is_empty()) {
         match entry.strip_suffix('*') {
-            Some(dir) => names.extend(jar_names(&under(Path::new(dir)))),
+            Some(dir) => names.extend(jar_names(&resolve_dir(Path::new(dir)))),
             None => names.extend(Path::new(entry).file_name().and_then(|name| name.to_str()).map(str::to_owned)),
         }
     }
-    best(&names)
+    most_reliable_version(&names)
 }
 
 pub(crate) fn version_of_jar_dir(dir: &Path) -> Option<JarVersion> {
-    best(&jar_names(dir))
+    most_reliable_version(&jar_names(dir))
 }
 
 /// Returns the names of the jars in `dir`; none if it cannot be listed.
 fn jar_names(dir: &Path) -> Vec<String> {
-    list(dir, ".jar").into_iter().map(|(name, _)| name).collect()
+    list_by_suffix(dir, ".jar").into_iter().map(|(name, _)| name).collect()
 }
 
-/// Returns the version from the most reliable jar name.
-fn best(names: &[String]) -> Option<JarVersion> {
+/// Prefers the broker's own jar to library jars, which a plugin may bring in another release.
+fn most_reliable_version(names: &[String]) -> Option<JarVersion> {
     ["kafka_2.", "kafka-server-", "kafka-clients-"].iter().find_map(|prefix| {
         names.iter().filter(|name| name.starts_with(prefix)).find_map(|name| version_of_jar_name(name))
     })
@@ -92,7 +89,7 @@ mod tests {
             let found = version_of_jar_name(name).unwrap_or_else(|| panic!("{name}"));
             let (major, minor, patch) = version;
             assert_eq!(found.version, KafkaVersion::new(major, minor, patch), "{name}");
-            assert_eq!(found.vendor.as_deref(), vendor, "{name}");
+            assert_eq!(found.vendor_version.as_deref(), vendor, "{name}");
         }
         for name in [
             "kafka_2.13-4.4.0-sources.jar",

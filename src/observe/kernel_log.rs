@@ -1,53 +1,74 @@
-//! I/O errors that the kernel reports, from its ring buffer.
+//! Finds the errors of block devices in the kernel's ring buffer.
 
 use std::collections::BTreeMap;
 use std::fs::read_to_string;
 use std::path::Path;
 
-use super::kernel_records::each_line;
+use super::kernel_records::{for_each_kernel_line, logged_at_us};
 
-/// The kernel's I/O errors for one device.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct DeviceErrors {
     pub count: u64,
-    pub last: String,
+    pub last_message: String,
 }
 
-/// Reads the kernel's I/O errors, by device name (`sdb1`). It also returns why the ring buffer was not read to its end.
-///
-/// Linux gives a new device the name of one that was removed. The errors from before a device was attached are left out.
+/// Reads the kernel's I/O errors, by device name (`sdb1`), and the error that ended the reading early, if any. Errors
+/// from before a device was attached are left out, because Linux reuses the name of a removed device.
 pub fn read_kernel_io_errors(kmsg: &Path) -> (BTreeMap<String, DeviceErrors>, Option<std::io::Error>) {
     let mut errors: BTreeMap<String, DeviceErrors> = BTreeMap::new();
-    let mut attached = BTreeMap::new();
+    let mut attach_times = BTreeMap::new();
+    // `kmsg` is `ROOT/dev/kmsg`.
     let root = kmsg.ancestors().nth(2).unwrap_or(kmsg);
-    let take = |line: &str| {
+    let on_line = |line: &str| {
         let (header, text) = line.split_once(';').unwrap_or(("", line));
         if let Some(disk) = attached_disk(text) {
             errors.retain(|device, _| !is_on_disk(device, disk));
-        } else if let Some(device) = device_of(text) {
-            let since = attached.entry(device.to_owned());
-            let since = since.or_insert_with(|| attached_at(root, device));
-            let at = header.split(',').nth(2).and_then(|field| field.parse::<u64>().ok());
-            if at.zip(*since).is_none_or(|(at, since)| at >= since) {
-                let of_device = errors.entry(device.to_owned()).or_default();
-                of_device.count += 1;
-                text.clone_into(&mut of_device.last);
+        } else if let Some(device) = failing_device(text) {
+            let attached_us = *attach_times.entry(device.to_owned()).or_insert_with(|| attached_at_us(root, device));
+            let times = logged_at_us(header).zip(attached_us);
+            let is_of_earlier_device = times.is_some_and(|(logged, attached)| logged < attached);
+            if !is_of_earlier_device {
+                let device_errors = errors.entry(device.to_owned()).or_default();
+                device_errors.count += 1;
+                text.clone_into(&mut device_errors.last_message);
             }
         }
     };
-    let unread = each_line(kmsg, take).err();
-    (errors, unread)
+    let read_error = for_each_kernel_line(kmsg, on_line).err();
+    (errors, read_error)
+}
+
+/// Returns the kernel's last error about the device `name` (`sdb1`), since its disk was last attached.
+pub(super) fn last_kernel_error(root: &Path, name: &str) -> Option<String> {
+    let is_named = |text: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|word| word == name);
+    let mut last_error = None;
+    let on_line = |record: &str| {
+        let Some((_, message)) = record.split_once(';') else { return };
+        if attached_disk(message).is_some_and(|disk| is_on_disk(name, disk)) {
+            last_error = None;
+        } else if is_named(message) && is_error(message) {
+            last_error = Some(format!("kernel: {message}"));
+        }
+    };
+    // Without permission to read the kernel log there is no message.
+    let _ = for_each_kernel_line(&root.join("dev/kmsg"), on_line);
+    last_error
+}
+
+fn is_error(line: &str) -> bool {
+    let lower = line.to_ascii_lowercase();
+    ["error", "fail", "corrupt", "unable to mount", "remount"].iter().any(|word| lower.contains(word))
 }
 
 /// Returns when udev first saw a device, in µs since the host started.
-fn attached_at(root: &Path, device: &str) -> Option<u64> {
+fn attached_at_us(root: &Path, device: &str) -> Option<u64> {
     let numbers = read_to_string(root.join("sys/class/block").join(device).join("dev")).ok()?;
     let record = read_to_string(root.join(format!("run/udev/data/b{}", numbers.trim()))).ok()?;
     record.lines().find_map(|line| line.strip_prefix("I:")?.parse().ok())
 }
 
-/// Returns the disk that a line reports as newly attached.
-pub(super) fn attached_disk(text: &str) -> Option<&str> {
+/// Returns the disk that a message reports as newly attached.
+fn attached_disk(text: &str) -> Option<&str> {
     if let Some((disk, _)) = text.split_once(": detected capacity change from 0 to ") {
         // Other disks also get this line when they come back after a failure.
         return disk.starts_with("loop").then_some(disk);
@@ -61,7 +82,7 @@ pub(super) fn attached_disk(text: &str) -> Option<&str> {
 }
 
 /// Checks whether `device` is `disk` or one of its partitions: `sdb1` of `sdb`, `loop1p1` of `loop1`.
-pub(super) fn is_on_disk(device: &str, disk: &str) -> bool {
+fn is_on_disk(device: &str, disk: &str) -> bool {
     let is_number = |text: &str| text.parse::<u32>().is_ok();
     match device.strip_prefix(disk) {
         None => false,
@@ -71,8 +92,7 @@ pub(super) fn is_on_disk(device: &str, disk: &str) -> bool {
     }
 }
 
-/// Returns the device that a line reports an I/O error of.
-fn device_of(text: &str) -> Option<&str> {
+fn failing_device(text: &str) -> Option<&str> {
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     let name_after = |marker: &str| {
         let rest = text.get(text.find(marker)? + marker.len()..)?;
@@ -115,7 +135,7 @@ mod tests {
         let errors = read_kernel_io_errors(&path).0;
         let found: Vec<(&str, u64)> = errors.iter().map(|(device, errors)| (device.as_str(), errors.count)).collect();
         assert_eq!(found, [("dm-0", 1), ("nvme0n1p1", 1), ("sdb", 2), ("sdc1", 1)]);
-        assert_eq!(errors["sdb"].last, "I/O error, dev sdb, sector 4096");
+        assert_eq!(errors["sdb"].last_message, "I/O error, dev sdb, sector 4096");
         assert!(read_kernel_io_errors(&dir.path().join("none")).0.is_empty());
     }
 

@@ -10,22 +10,18 @@ use std::io::{self, Read as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-/// One record of the ring buffer is at most this long.
-const RECORD: usize = 8192;
+const MAX_RECORD_BYTES: usize = 8192;
 /// A bound on the number of reads, above the number of records that the ring buffer holds.
 const MAX_READS: usize = 1_000_000;
 
 /// Calls `take` with each line of `kmsg` (`/dev/kmsg`), oldest first, including its header.
-///
-/// # Errors
-///
 /// Fails if the file cannot be read, usually for lack of permission.
-pub(super) fn each_line(kmsg: &Path, mut take: impl FnMut(&str)) -> io::Result<()> {
+pub(super) fn for_each_kernel_line(kmsg: &Path, mut take: impl FnMut(&str)) -> io::Result<()> {
     let mut options = File::options();
     // With `O_NONBLOCK`, the end of the buffer is an error instead of a wait.
     options.read(true).custom_flags(nix::libc::O_NONBLOCK);
     let mut file = options.open(kmsg)?;
-    let mut buffer = vec![0; RECORD];
+    let mut buffer = vec![0; MAX_RECORD_BYTES];
     for _ in 0..MAX_READS {
         match file.read(&mut buffer) {
             Ok(0) => break,
@@ -41,4 +37,9 @@ pub(super) fn each_line(kmsg: &Path, mut take: impl FnMut(&str)) -> io::Result<(
         }
     }
     Ok(())
+}
+
+/// Returns the time in the header of a line, in µs since the host booted.
+pub(super) fn logged_at_us(header: &str) -> Option<u64> {
+    header.split(',').nth(2)?.parse().ok()
 }

@@ -20,22 +20,20 @@ use std::{fmt, fs};
 
 use serde_json::Value;
 
-use crate::client::http::{HttpError, Url};
+use crate::client::http::{HttpError, HttpUrl};
 use crate::client::{Address, ClientError};
 use crate::format::properties::Properties;
-use crate::observe::process::{open_under, words_in};
-use crate::observe::unit::read_text;
+use crate::observe::process::{path_under_root, read_nul_separated};
+use crate::observe::unit::read_small_text;
 use crate::terms::Order;
 
-/// The path of the JMX exporter.
 const EXPORTER_PATH: &str = "/metrics";
 /// Jolokia's defaults.
 const JOLOKIA_PORT: u16 = 8778;
 const JOLOKIA_PATH: &str = "/jolokia";
 
 /// The pause between a response and the next request. A scrape may cost a busy broker a second.
-const PAUSE: Duration = Duration::from_secs(5);
-/// The timeout of one request.
+const POLL_PAUSE: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The path of the request to Jolokia, appended to the agent's base path.
@@ -56,15 +54,15 @@ pub(crate) struct SegmentsLeft {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct StartupMetrics {
     /// The number of partitions left, by log dir as the broker names it.
-    pub logs_left: Vec<(String, u64)>,
+    pub partitions_left: Vec<(String, u64)>,
     /// The segments left in the partitions that are being recovered.
     pub segments_left: Vec<SegmentsLeft>,
 }
 
 impl StartupMetrics {
-    fn take(&mut self, gauge: Gauge, dir: String, thread: Option<u64>, value: u64) {
+    fn add(&mut self, gauge: Gauge, dir: String, thread: Option<u64>, value: u64) {
         match (gauge, thread) {
-            (Gauge::Logs, _) => self.logs_left.push((dir, value)),
+            (Gauge::Logs, _) => self.partitions_left.push((dir, value)),
             (Gauge::Segments, Some(thread)) => self.segments_left.push(SegmentsLeft { dir, thread, segments: value }),
             (Gauge::Segments, None) => {}
         }
@@ -79,7 +77,7 @@ enum Gauge {
 }
 
 impl Gauge {
-    fn of(name: &str) -> Option<Self> {
+    fn from_name(name: &str) -> Option<Self> {
         let name = normalized(name);
         if name.contains("remaininglogstorecover") {
             Some(Self::Logs)
@@ -91,7 +89,6 @@ impl Gauge {
     }
 }
 
-/// Normalizes a metric name to lower case without underscores.
 fn normalized(name: &str) -> String {
     let letters = name.chars().filter(|c| *c != '_');
     letters.map(|c| c.to_ascii_lowercase()).collect()
@@ -131,8 +128,8 @@ impl MetricsAgent {
             Some((scheme, _)) => return Err(format!("{scheme}:// is not supported: use http://HOST:PORT/PATH")),
             None => url,
         };
-        let (place, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        let (host, port) = place.rsplit_once(':').unwrap_or((place, "80"));
+        let (address, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+        let (host, port) = address.rsplit_once(':').unwrap_or((address, "80"));
         let port = port.parse().map_err(|_| format!("{port} is not a port: use http://HOST:PORT/PATH"))?;
         let host = host.trim_matches(['[', ']']);
         if host.is_empty() || path.contains(char::is_whitespace) {
@@ -153,12 +150,12 @@ impl MetricsAgent {
         let jar = jar.rsplit('/').next()?.to_ascii_lowercase();
         if jar.contains("jmx_prometheus") {
             // The options are `[HOST:]PORT:FILE`. A host with colons is in brackets.
-            let (front, _) =
+            let (address, _) =
                 options.split_once(":/").unwrap_or_else(|| options.rsplit_once(':').unwrap_or((options, "")));
-            let (host, port) = front.rsplit_once(':').unwrap_or(("", front));
+            let (host, port) = address.rsplit_once(':').unwrap_or(("", address));
             return Some(Self {
                 kind: AgentKind::JmxExporter,
-                host: reachable(host),
+                host: reachable_host(host),
                 port: port.parse().ok()?,
                 path: EXPORTER_PATH.to_owned(),
             });
@@ -186,7 +183,7 @@ impl MetricsAgent {
         let path = value("agentContext").unwrap_or(JOLOKIA_PATH);
         Some(Self {
             kind: AgentKind::Jolokia,
-            host: reachable(value("host").unwrap_or("")),
+            host: reachable_host(value("host").unwrap_or("")),
             port: value("port").map_or(Ok(JOLOKIA_PORT), str::parse).ok()?,
             path: format!("/{}", path.trim_matches('/')),
         })
@@ -208,18 +205,18 @@ impl fmt::Display for MetricsAgent {
 fn jolokia_config(process: &Path, path: &Path) -> Option<Properties> {
     let text = if path.is_absolute() {
         // Only root and the broker's user may follow the link to its root directory.
-        match read_text(&open_under(&process.join("root"), path)) {
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => read_text(path),
+        match read_small_text(&path_under_root(&process.join("root"), path)) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => read_small_text(path),
             text => text,
         }
     } else {
-        read_text(&process.join("cwd").join(path))
+        read_small_text(&process.join("cwd").join(path))
     };
     Properties::parse(text.ok()?.as_bytes()).ok()
 }
 
 /// Returns the address at which to reach a server that is bound to `host`.
-fn reachable(host: &str) -> String {
+fn reachable_host(host: &str) -> String {
     match host.trim_matches(['[', ']']) {
         "" | "0.0.0.0" | "*" | "localhost" => "127.0.0.1",
         "::" => "::1",
@@ -229,7 +226,7 @@ fn reachable(host: &str) -> String {
 }
 
 /// Returns the agents that the JVM options start, cheapest first: a scrape of all beans takes a second.
-fn agents_of<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Vec<MetricsAgent> {
+fn agents_in_options<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Vec<MetricsAgent> {
     let mut agents: Vec<_> = words.into_iter().filter_map(|word| MetricsAgent::from_argument(word, process)).collect();
     agents.order_by_key(|agent| agent.kind != AgentKind::Jolokia);
     agents
@@ -237,7 +234,7 @@ fn agents_of<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Ve
 
 /// Returns the agents of process `pid`, from its command line and the JVM options in its environment. Returns `None` if
 /// it is in another network namespace, where a loopback address would reach a different server.
-pub(crate) fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgent>> {
+pub(crate) fn metrics_agents_of(proc: &Path, pid: u32) -> Option<Vec<MetricsAgent>> {
     let dir = proc.join(pid.to_string());
     let network = |dir: &Path| fs::read_link(dir.join("ns/net")).ok();
     let ours = network(&proc.join("self"));
@@ -245,16 +242,16 @@ pub(crate) fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgen
     if theirs.is_some() && theirs != ours {
         return None;
     }
-    let mut words = words_in(&dir.join("cmdline"));
+    let mut words = read_nul_separated(&dir.join("cmdline"));
     // Java also reads options from these variables.
-    for variable in words_in(&dir.join("environ")) {
+    for variable in read_nul_separated(&dir.join("environ")) {
         if let Some((name, options)) = variable.split_once('=')
             && ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"].contains(&name)
         {
             words.extend(options.split_whitespace().map(str::to_owned));
         }
     }
-    Some(agents_of(words.iter().map(String::as_str), &dir))
+    Some(agents_in_options(words.iter().map(String::as_str), &dir))
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -307,12 +304,12 @@ type MetricsAnswer = Result<StartupMetrics, String>;
 
 /// A polling thread. Dropping this value stops it.
 #[derive(Debug)]
-pub(super) struct MetricsPoll {
+pub(super) struct MetricsPoller {
     answers: Receiver<MetricsAnswer>,
     _stop: Sender<()>,
 }
 
-impl MetricsPoll {
+impl MetricsPoller {
     /// Starts polling. Each round uses the first of `agents` that responds. Returns `None` if `agents` is empty.
     pub(super) fn start(agents: Vec<MetricsAgent>) -> Option<Self> {
         if agents.is_empty() {
@@ -326,8 +323,8 @@ impl MetricsPoll {
         std::thread::spawn(move || {
             let mut responding = vec![None; agents.len()];
             loop {
-                let _ = sender.send(ask(&agents, &mut responding));
-                if stopped.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
+                let _ = sender.send(ask_agents(&agents, &mut responding));
+                if stopped.recv_timeout(POLL_PAUSE) != Err(RecvTimeoutError::Timeout) {
                     return;
                 }
             }
@@ -336,7 +333,7 @@ impl MetricsPoll {
     }
 
     /// Returns the newest result, if a round has finished since the last call.
-    pub(super) fn new_answer(&self) -> Option<MetricsAnswer> {
+    pub(super) fn take_newest_answer(&self) -> Option<MetricsAnswer> {
         self.answers.try_iter().last()
     }
 }
@@ -344,10 +341,10 @@ impl MetricsPoll {
 /// Returns the metrics of the first agent that responds, or the first error if none does.
 ///
 /// `responding` holds the last outcome of each agent, so that only changes are logged.
-fn ask(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> MetricsAnswer {
+fn ask_agents(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> MetricsAnswer {
     let mut first_error = None;
     for (agent, responding) in agents.iter().zip(responding) {
-        let result = ask_one(agent);
+        let result = ask_agent(agent);
         let changed = responding.replace(result.is_ok()) != Some(result.is_ok());
         let port = agent.port;
         match result {
@@ -369,16 +366,18 @@ fn ask(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> MetricsAnswe
     Err(first_error.unwrap_or_else(|| "no metrics agent was found".to_owned()))
 }
 
-fn ask_one(agent: &MetricsAgent) -> Result<StartupMetrics, MetricsError> {
+fn ask_agent(agent: &MetricsAgent) -> Result<StartupMetrics, MetricsError> {
     match agent.kind {
-        AgentKind::JmxExporter => Ok(parse_prometheus(&String::from_utf8_lossy(&get(agent, &agent.path, TIMEOUT)?))),
-        AgentKind::Jolokia => parse_jolokia(&get(agent, &format!("{}{JOLOKIA_REQUEST}", agent.path), TIMEOUT)?),
+        AgentKind::JmxExporter => {
+            Ok(parse_prometheus(&String::from_utf8_lossy(&http_get(agent, &agent.path, TIMEOUT)?)))
+        }
+        AgentKind::Jolokia => parse_jolokia(&http_get(agent, &format!("{}{JOLOKIA_REQUEST}", agent.path), TIMEOUT)?),
     }
 }
 
 /// Requests `path` and returns the body of a response with status 200. `timeout` limits the whole exchange.
-fn get(agent: &MetricsAgent, path: &str, timeout: Duration) -> Result<Vec<u8>, MetricsError> {
-    let url = Url::plain(Address { host: agent.host.clone(), port: agent.port }, path);
+fn http_get(agent: &MetricsAgent, path: &str, timeout: Duration) -> Result<Vec<u8>, MetricsError> {
+    let url = HttpUrl::without_tls(Address { host: agent.host.clone(), port: agent.port }, path);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(HttpError::Lost)?;
     let response = runtime.block_on(async { tokio::time::timeout(timeout, url.get()).await });
     let response = response.map_err(|_| MetricsError::Timeout(timeout))??;
@@ -394,24 +393,24 @@ pub(super) fn parse_prometheus(text: &str) -> StartupMetrics {
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         // A cheap filter: most lines are other metrics.
         if memchr::memmem::find(line.as_bytes(), b"ecover").is_some() {
-            take_prometheus_line(line, &mut metrics);
+            add_prometheus_line(line, &mut metrics);
         }
     }
     metrics
 }
 
-fn take_prometheus_line(line: &str, metrics: &mut StartupMetrics) -> Option<()> {
+fn add_prometheus_line(line: &str, metrics: &mut StartupMetrics) -> Option<()> {
     let (name, rest) = line.split_once('{')?;
     let (labels, rest) = split_labels(rest)?;
     let label = |key: &str| {
         let found = labels.iter().find(|(name, _)| normalized(name) == key);
         found.map(|(_, value)| value.as_str())
     };
-    let gauge = Gauge::of(name).or_else(|| Gauge::of(label("name")?))?;
+    let gauge = Gauge::from_name(name).or_else(|| Gauge::from_name(label("name")?))?;
     // A timestamp may follow the value.
     let value = gauge_count(rest.split_whitespace().next()?.parse().ok()?)?;
     let thread = label("threadnum").and_then(|thread| thread.parse().ok());
-    metrics.take(gauge, unquoted(label("dir")?), thread, value);
+    metrics.add(gauge, unquoted(label("dir")?), thread, value);
     Some(())
 }
 
@@ -441,7 +440,7 @@ fn split_labels(text: &str) -> Option<(Vec<(String, String)>, &str)> {
     }
 }
 
-/// Returns the recovery gauges in Jolokia's response. The beans exist only during recovery, so the result is otherwise empty.
+/// Returns the recovery gauges in Jolokia's response. There are none unless a recovery is running.
 pub(super) fn parse_jolokia(text: &[u8]) -> Result<StartupMetrics, MetricsError> {
     let answer: Value = serde_json::from_slice(text).map_err(MetricsError::NotJolokia)?;
     let mut metrics = StartupMetrics::default();
@@ -456,24 +455,24 @@ pub(super) fn parse_jolokia(text: &[u8]) -> Result<StartupMetrics, MetricsError>
     }
     let beans = answer.get("value").and_then(Value::as_object);
     for (name, bean) in beans.into_iter().flatten() {
-        take_jolokia_bean(name, bean, &mut metrics);
+        add_jolokia_bean(name, bean, &mut metrics);
     }
     Ok(metrics)
 }
 
-fn take_jolokia_bean(name: &str, bean: &Value, metrics: &mut StartupMetrics) -> Option<()> {
-    let found = object_name_properties(name);
-    let of = |key: &str| found.iter().find(|(k, _)| k == key).map(|(_, v)| v);
-    let gauge = Gauge::of(of("name")?)?;
+fn add_jolokia_bean(name: &str, bean: &Value, metrics: &mut StartupMetrics) -> Option<()> {
+    let properties = object_name_properties(name);
+    let property = |key: &str| properties.iter().find(|(k, _)| k == key).map(|(_, v)| v);
+    let gauge = Gauge::from_name(property("name")?)?;
     let value = gauge_count(bean.get("Value")?.as_f64()?)?;
-    let thread = of("threadNum").and_then(|thread| thread.parse().ok());
-    metrics.take(gauge, of("dir")?.clone(), thread, value);
+    let thread = property("threadNum").and_then(|thread| thread.parse().ok());
+    metrics.add(gauge, property("dir")?.clone(), thread, value);
     Some(())
 }
 
 /// Returns the properties of the JMX object `name` that can be parsed, with unquoted values.
 fn object_name_properties(name: &str) -> Vec<(String, String)> {
-    let mut found = Vec::new();
+    let mut properties = Vec::new();
     let mut rest = name.split_once(':').map_or(name, |(_, rest)| rest);
     while let Some((key, after)) = rest.split_once('=') {
         let (value, remainder) = if after.starts_with('"') {
@@ -484,13 +483,12 @@ fn object_name_properties(name: &str) -> Vec<(String, String)> {
             let (value, remainder) = after.split_once(',').unwrap_or((after, ""));
             (value.to_owned(), remainder)
         };
-        found.push((key.to_owned(), value));
+        properties.push((key.to_owned(), value));
         rest = remainder;
     }
-    found
+    properties
 }
 
-/// Returns the end of the quoted value at the start of `text`.
 fn quoted_end(text: &str) -> usize {
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {
@@ -546,11 +544,11 @@ mod tests {
         fs::write(tmp.path().join("7/cmdline"), command).unwrap();
         let more = "A=b\0JAVA_TOOL_OPTIONS=-Xmx1g -javaagent:/x/jmx_prometheus.jar=9404:/y\0";
         fs::write(tmp.path().join("7/environ"), more).unwrap();
-        let found = agents_of_process(tmp.path(), 7).unwrap();
+        let found = metrics_agents_of(tmp.path(), 7).unwrap();
         let ports: Vec<u16> = found.iter().map(|agent| agent.port).collect();
         assert_eq!(ports, [8778, 9404]);
-        assert_eq!(agents_of_process(tmp.path(), 8), None);
-        assert_eq!(agents_of_process(tmp.path(), 9), Some(Vec::new()));
+        assert_eq!(metrics_agents_of(tmp.path(), 8), None);
+        assert_eq!(metrics_agents_of(tmp.path(), 9), Some(Vec::new()));
     }
 
     #[test]
@@ -577,7 +575,7 @@ mod tests {
     }
 
     fn urls(words: &[&str]) -> Vec<String> {
-        let agents = agents_of(words.iter().copied(), Path::new("/proc/0"));
+        let agents = agents_in_options(words.iter().copied(), Path::new("/proc/0"));
         agents.iter().map(ToString::to_string).collect()
     }
 
@@ -662,7 +660,7 @@ mod tests {
             String::from_utf8_lossy(&request[..read]).into_owned()
         });
         let agent = MetricsAgent::parse_url(&format!("http://127.0.0.1:{port}/m")).unwrap();
-        let result = get(&agent, &agent.path, TIMEOUT);
+        let result = http_get(&agent, &agent.path, TIMEOUT);
         let request = server.join().unwrap();
         assert!(request.starts_with("GET /m HTTP/1.1\r\nHost: 127.0.0.1:"), "{request}");
         result.map_err(|error| error.describe(&agent))
@@ -691,14 +689,14 @@ mod tests {
         let port = listener.local_addr().unwrap().port();
         let agent = MetricsAgent::parse_url(&format!("http://127.0.0.1:{port}")).unwrap();
         // The server accepts the connection and never responds.
-        let result = get(&agent, "/", Duration::from_millis(50));
+        let result = http_get(&agent, "/", Duration::from_millis(50));
         assert!(matches!(result, Err(MetricsError::Timeout(_))));
         // A port that is bound but not listening refuses connections, and no other test can take it.
         let closed = tokio::net::TcpSocket::new_v4().unwrap();
         closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let url = format!("http://{}", closed.local_addr().unwrap());
         let agent = MetricsAgent::parse_url(&url).unwrap();
-        assert!(get(&agent, "/", TIMEOUT).unwrap_err().describe(&agent).contains("http://127.0.0.1:"));
+        assert!(http_get(&agent, "/", TIMEOUT).unwrap_err().describe(&agent).contains("http://127.0.0.1:"));
     }
 
     #[test]
@@ -707,7 +705,7 @@ mod tests {
             kafka_log_logmanager_remaininglogstorecover{dir=\"/d 1\",} 7.0\n\
             kafka_log_LogManager_remaining_segments_to_recover{thread_num=\"3\",dir=\"/d 1\"} 2.0 1700000000\n";
         let parsed = parse_prometheus(usual);
-        assert_eq!(parsed.logs_left, [("/d 1".to_owned(), 7)]);
+        assert_eq!(parsed.partitions_left, [("/d 1".to_owned(), 7)]);
         let left = SegmentsLeft { dir: "/d 1".to_owned(), thread: 3, segments: 2 };
         assert_eq!(parsed.segments_left, [left]);
     }
@@ -721,7 +719,7 @@ mod tests {
             let parsed = parse_prometheus(text);
             let dirs = ["/var/lib/kafka/data1", "/var/lib/kafka/data2"].map(str::to_owned);
             let left: Vec<_> = dirs.iter().cloned().zip(logs).collect();
-            assert_eq!(parsed.logs_left, left);
+            assert_eq!(parsed.partitions_left, left);
             let left_segments = parsed.segments_left.iter();
             let places: Vec<_> = left_segments.clone().map(|of| (of.dir.as_str(), of.thread)).collect();
             let [first, second] = &dirs;
@@ -755,10 +753,10 @@ mod tests {
             [(&of_3_9_1[..], [2, 1204], [4, 3, 3, 1]), (&of_4_4_0[..], [7, 1214], [2, 1, 0, 0])]
         {
             let mut parsed = parse_jolokia(text).unwrap();
-            parsed.logs_left.sort();
+            parsed.partitions_left.sort();
             let dirs = ["/var/lib/kafka/data1", "/var/lib/kafka/data2"].map(str::to_owned);
             let left: Vec<_> = dirs.into_iter().zip(logs).collect();
-            assert_eq!(parsed.logs_left, left);
+            assert_eq!(parsed.partitions_left, left);
             parsed.segments_left.sort_by_key(|of| (of.dir.clone(), of.thread));
             let left_segments = parsed.segments_left.iter().map(|of| of.segments);
             assert_eq!(left_segments.collect::<Vec<_>>(), segments);

@@ -24,30 +24,31 @@ pub(crate) mod startup;
 pub(crate) mod supervisor;
 mod unit;
 
-pub(crate) use heap::{Heap, heap_of};
-pub(crate) use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
+pub(crate) use heap::{JvmHeapLimit, heap_limit_of};
+pub(crate) use host::{ConfiguredMount, configured_mounts, max_map_count, mount_error, open_file_limit_of};
 pub(crate) use jar::{JarVersion, version_of_jar_dir};
 pub(crate) use kernel_log::DeviceErrors;
-pub(crate) use metrics::agents_of_process;
-pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, log_dirs_in_use, open_under};
+pub(crate) use metrics::metrics_agents_of;
+pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, log_dirs_in_use, path_under_root};
 pub(crate) use protected::{is_protected, protected_program};
-pub(crate) use script::Script;
+pub(crate) use script::ScriptStarts;
 pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};
 pub(crate) use startup::{
-    CatchUp, DirReport, EventSource, FirstPass, InferredStartup, LoadedDir, LogBytes, LogOrigin, ProcessIdentity,
-    ProgressSource, RecoveryProgress, SETTLE, SegmentToRecover, StartupAttempt, StartupHistory, StartupReport,
-    StartupWatch, TimeEstimate, WorkReport, is_listening, listening_here, log_file_of, reads_per_byte, server_log_of,
+    DirReport, DirToLoad, EventSource, FirstRetentionPass, InferredStartup, IsrCatchUp, LINGER_TIME, LogOrigin,
+    PartitionToRecover, ProcessIdentity, ProgressSource, RecoveryProgress, RecoveryThreadReport, SegmentToRecover,
+    StartupAttempt, StartupHistory, StartupReport, StartupWatch, TimeEstimate, is_listening, local_listening_addresses,
+    reads_per_byte, server_log_of, server_log_or_stdout_of,
 };
 pub(crate) use supervisor::systemd::{
     DependencyFault, TimedPhase, UnitHistory, UnitState, UnitTimeout, is_start_limit_hit,
 };
 pub(crate) use supervisor::{KernelKill, spare_memory};
 pub(crate) use unit::files::unit_setting;
-pub(crate) use unit::hold::UnitCommands;
-pub(crate) use unit::{ContainerName, ContainerUnit, USUAL_CONFIGS, read_text, unit_starts};
+pub(crate) use unit::hold::UnitHoldCommands;
+pub(crate) use unit::{ContainerIdentity, ContainerUnit, USUAL_CONFIGS, find_broker_units, read_small_text};
 
 pub use jar::version_of_jar_name;
 pub use kernel_log::read_kernel_io_errors;
 pub use metrics::MetricsAgent;
-pub use unit::syntax::seconds_of;
+pub use unit::syntax::span_seconds;

@@ -14,7 +14,7 @@ use super::start_command::dirs_of_class_path;
 
 /// The class that a broker's Java process runs.
 const MAIN_CLASS: &[u8] = b"kafka.Kafka";
-/// The native image's program, and its option for the configuration.
+/// The end of the path of Kafka's native image, which runs without Java.
 const NATIVE_PROGRAM: &[u8] = b"/kafka.Kafka";
 
 /// The configuration file of a running broker.
@@ -23,21 +23,18 @@ pub(crate) enum ProcessConfig {
     /// A file that can be opened here.
     Path(PathBuf),
     /// The path is relative to a working directory that only the broker's user or root can read.
-    UnknownDir { named: PathBuf },
+    UnknownWorkingDir { relative_path: PathBuf },
     /// The file has this path in the process's own mount namespace (a container).
-    Elsewhere { inside: PathBuf },
+    InContainer { path_inside: PathBuf },
     /// The command line names no file.
     Unnamed,
 }
 
-/// A running broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BrokerProcess {
     pub pid: u32,
     pub uid: u32,
-    /// Its `server.properties`.
     pub config: ProcessConfig,
-    /// Its working directory, if it is readable.
     pub cwd: Option<PathBuf>,
     /// `--override KEY=VALUE` of its command line, in order.
     pub overrides: Vec<(String, String)>,
@@ -49,28 +46,26 @@ pub(crate) struct BrokerProcess {
 
 impl BrokerProcess {
     /// Returns the process's environment, if that is readable. `proc` is `/proc`, except in tests.
-    pub(crate) fn variables(&self, proc: &Path) -> BTreeMap<String, String> {
-        environment(&proc.join(self.pid.to_string()))
+    pub(crate) fn read_environment(&self, proc: &Path) -> BTreeMap<String, String> {
+        read_environment(&proc.join(self.pid.to_string()))
     }
 
     /// Returns the directories of the jars on the process's class path, as the process sees them.
     pub(crate) fn jar_dirs(&self, proc: &Path) -> Vec<PathBuf> {
         let line = fs::read(proc.join(format!("{}/cmdline", self.pid))).unwrap_or_default();
-        let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
-        let class_path = parse_command(&words).and_then(|command| command.class_path);
-        let class_path = class_path.or_else(|| self.variables(proc).remove("CLASSPATH"));
+        let class_path = parse_command(&line).and_then(|command| command.class_path);
+        let class_path = class_path.or_else(|| self.read_environment(proc).remove("CLASSPATH"));
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
         dirs_of_class_path(&class_path.unwrap_or_default(), &|entry| cwd.join(entry))
     }
 }
 
-/// The result of searching `/proc` for brokers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct BrokerSearch {
     /// The brokers, by process id.
     pub brokers: Vec<BrokerProcess>,
     /// How many processes hide their command line (`hidepid`, or another user's without rights).
-    pub hidden: u64,
+    pub unreadable_count: u64,
 }
 
 /// Finds the brokers under `proc`, which is `/proc` except in tests. A process that exits during the search is skipped.
@@ -85,8 +80,8 @@ pub(crate) fn find_brokers(proc: &Path) -> BrokerSearch {
     for pid in pids {
         let dir = proc.join(pid.to_string());
         match fs::read(dir.join("cmdline")) {
-            Ok(line) => search.brokers.extend(broker(proc, &dir, pid, &line)),
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => search.hidden += 1,
+            Ok(line) => search.brokers.extend(read_broker(proc, &dir, pid, &line)),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => search.unreadable_count += 1,
             Err(_) => {}
         }
     }
@@ -107,7 +102,7 @@ fn log_if_changed(search: &BrokerSearch) {
     tracing::debug!(
         target: "process",
         brokers = search.brokers.len(),
-        unreadable = search.hidden,
+        unreadable = search.unreadable_count,
         "Searched for broker processes."
     );
     for broker in &search.brokers {
@@ -117,7 +112,7 @@ fn log_if_changed(search: &BrokerSearch) {
             uid = broker.uid,
             unit = broker.unit.as_deref(),
             jar = broker.version.as_ref().map(|version| version.jar.as_str()),
-            in_container = matches!(broker.config, ProcessConfig::Elsewhere { .. }),
+            in_container = matches!(broker.config, ProcessConfig::InContainer { .. }),
             overrides = broker.overrides.len(),
             "Found a broker process."
         );
@@ -127,36 +122,34 @@ fn log_if_changed(search: &BrokerSearch) {
 /// Returns whether process `pid` is a broker. It is `false` if the command line is not readable.
 pub(crate) fn is_broker(proc: &Path, pid: u32) -> bool {
     let line = fs::read(proc.join(pid.to_string()).join("cmdline")).unwrap_or_default();
-    let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
-    parse_command(&words).is_some()
+    parse_command(&line).is_some()
 }
 
-/// Returns the broker that a command line starts, if it does.
-fn broker(proc: &Path, dir: &Path, pid: u32, line: &[u8]) -> Option<BrokerProcess> {
-    let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
-    let command = parse_command(&words)?;
+/// Describes process `pid`, if its command `line` starts a broker. `dir` is its `/proc/PID`.
+fn read_broker(proc: &Path, dir: &Path, pid: u32, line: &[u8]) -> Option<BrokerProcess> {
+    let command = parse_command(line)?;
     let cwd = fs::read_link(dir.join("cwd")).ok();
-    let elsewhere = is_elsewhere(proc, dir);
+    let in_container = has_own_root(proc, dir);
     let config = match (command.config, &cwd) {
         (None, _) => ProcessConfig::Unnamed,
-        (Some(named), _) if elsewhere && named.is_absolute() => ProcessConfig::Elsewhere { inside: named },
-        (Some(named), Some(cwd)) if elsewhere => ProcessConfig::Elsewhere { inside: cwd.join(named) },
+        (Some(named), _) if in_container && named.is_absolute() => ProcessConfig::InContainer { path_inside: named },
+        (Some(named), Some(cwd)) if in_container => ProcessConfig::InContainer { path_inside: cwd.join(named) },
         (Some(named), _) if named.is_absolute() => ProcessConfig::Path(named),
         (Some(named), Some(cwd)) => ProcessConfig::Path(cwd.join(named)),
-        (Some(named), None) => ProcessConfig::UnknownDir { named },
+        (Some(named), None) => ProcessConfig::UnknownWorkingDir { relative_path: named },
     };
     let root = dir.join("root");
-    let under = |path: &Path| {
+    let resolve_dir = |path: &Path| {
         let absolute = cwd.as_ref().map_or_else(|| path.to_owned(), |cwd| cwd.join(path));
-        if elsewhere { open_under(&root, &absolute) } else { absolute }
+        if in_container { path_under_root(&root, &absolute) } else { absolute }
     };
-    let class_path = command.class_path.or_else(|| environment(dir).remove("CLASSPATH"));
+    let class_path = command.class_path.or_else(|| read_environment(dir).remove("CLASSPATH"));
     Some(BrokerProcess {
         pid,
         uid: fs::metadata(dir).map_or(0, |meta| meta.uid()),
         config,
         overrides: command.overrides,
-        version: class_path.and_then(|class_path| version_of_class_path(&class_path, &under)),
+        version: class_path.and_then(|class_path| version_of_class_path(&class_path, &resolve_dir)),
         unit: fs::read_to_string(dir.join("cgroup")).ok().and_then(|text| unit_of_cgroup(&text)),
         cwd,
     })
@@ -171,12 +164,12 @@ pub(crate) fn log_dirs_in_use(proc: &Path, pid: u32) -> Vec<PathBuf> {
 }
 
 /// Returns the path by which `path` of another mount namespace can be opened, through the process's `root`.
-pub(crate) fn open_under(root: &Path, path: &Path) -> PathBuf {
+pub(crate) fn path_under_root(root: &Path, path: &Path) -> PathBuf {
     root.join(path.strip_prefix("/").unwrap_or(path))
 }
 
-/// Returns whether a process has its own root file system.
-fn is_elsewhere(proc: &Path, dir: &Path) -> bool {
+/// Checks whether the process at `dir` (`/proc/PID`) has another root file system than krescue, as in a container.
+fn has_own_root(proc: &Path, dir: &Path) -> bool {
     let namespace = |dir: PathBuf| fs::read_link(dir.join("ns/mnt")).ok();
     match (namespace(proc.join("self")), namespace(dir.to_owned())) {
         (Some(ours), Some(theirs)) if ours != theirs => {
@@ -200,7 +193,6 @@ fn root_mount(dir: &Path) -> Option<(String, String)> {
     })
 }
 
-/// The relevant parts of a broker's command line.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct BrokerCommand {
     class_path: Option<String>,
@@ -208,8 +200,9 @@ struct BrokerCommand {
     overrides: Vec<(String, String)>,
 }
 
-/// Parses `java OPTIONS kafka.Kafka FILE [--override KEY=VALUE]…`, or the native image's `kafka.Kafka start --config FILE`.
-fn parse_command(words: &[&[u8]]) -> Option<BrokerCommand> {
+/// Parses `java OPTIONS kafka.Kafka FILE [--override KEY=VALUE]…`, or the native `kafka.Kafka start --config FILE`.
+fn parse_command(cmdline: &[u8]) -> Option<BrokerCommand> {
+    let words: Vec<&[u8]> = cmdline.split(|byte| *byte == 0).collect();
     let path = |word: &[u8]| PathBuf::from(OsStr::from_bytes(word));
     let program = words.first()?;
     if program.ends_with(NATIVE_PROGRAM) || *program == MAIN_CLASS {
@@ -255,18 +248,17 @@ fn lossy(word: &[u8]) -> String {
 }
 
 /// Returns a process's environment, or nothing if it is not readable.
-fn environment(dir: &Path) -> BTreeMap<String, String> {
-    let variables = words_in(&dir.join("environ"));
+fn read_environment(dir: &Path) -> BTreeMap<String, String> {
+    let variables = read_nul_separated(&dir.join("environ"));
     let pairs = variables.iter().filter_map(|pair| pair.split_once('='));
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 /// Returns the words of a process's `cmdline` or `environ`, or none if the file is not readable.
-pub(crate) fn words_in(file: &Path) -> Vec<String> {
+pub(crate) fn read_nul_separated(file: &Path) -> Vec<String> {
     lossy(&fs::read(file).unwrap_or_default()).split_terminator('\0').map(str::to_owned).collect()
 }
 
-/// Returns the device and the inode of a file.
 pub(crate) fn file_identity(path: &Path) -> Option<(u64, u64)> {
     fs::metadata(path).ok().map(|stat| (stat.dev(), stat.ino()))
 }
@@ -284,16 +276,16 @@ pub(super) fn unit_of_cgroup(text: &str) -> Option<String> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct OpenFileUsage {
     /// This is `None` for the process of another user.
-    pub(crate) open: Option<u64>,
+    pub(crate) open_count: Option<u64>,
     pub(crate) soft_limit: u64,
     pub(crate) hard_limit: u64,
 }
 
 impl OpenFileUsage {
-    pub(crate) fn of(pid: u32) -> Option<Self> {
+    pub(crate) fn of_process(pid: u32) -> Option<Self> {
         let (soft_limit, hard_limit) = super::host::open_file_limits(Path::new("/"), pid)?;
         let open = proc_entries(pid, "fd").count() as u64;
-        Some(Self { open: (open > 0).then_some(open), soft_limit, hard_limit })
+        Some(Self { open_count: (open > 0).then_some(open), soft_limit, hard_limit })
     }
 }
 
@@ -302,13 +294,14 @@ fn proc_entries(pid: u32, dir: &str) -> impl Iterator<Item = PathBuf> {
     listed.filter_map(|entry| Some(entry.ok()?.path()))
 }
 
-pub(crate) fn open_sockets(pid: u32) -> u64 {
+pub(crate) fn open_socket_count(pid: u32) -> u64 {
     let links = proc_entries(pid, "fd").filter_map(|descriptor| fs::read_link(descriptor).ok());
     links.filter(|link| link.to_string_lossy().starts_with("socket:")).count() as u64
 }
 
-/// Counts the threads of the log cleaner. Returns `None` unless the JVM gives Linux the first 15 bytes of their names.
-pub(crate) fn cleaner_threads(pid: u32) -> Option<u64> {
+/// Counts the log cleaner's threads by their names, which Linux cuts to 15 bytes. Returns `None` if not even Kafka's
+/// scheduler threads are found, because the JVM then does not pass thread names to Linux.
+pub(crate) fn cleaner_thread_count(pid: u32) -> Option<u64> {
     let names: Vec<_> =
         proc_entries(pid, "task").filter_map(|task| fs::read_to_string(task.join("comm")).ok()).collect();
     let count = |name: &str| names.iter().filter(|thread| thread.trim_end() == name).count() as u64;
@@ -319,7 +312,7 @@ pub(crate) fn cleaner_threads(pid: u32) -> Option<u64> {
 pub(crate) fn jvm_began_ms(pid: u32) -> Option<i64> {
     let thread = proc_entries(pid, "task").nth(1)?.file_name()?.to_str()?.parse().ok()?;
     let proc = Path::new("/proc");
-    ProcessIdentity::of(proc, thread)?.began_ms(proc)
+    ProcessIdentity::read(proc, thread)?.began_ms(proc)
 }
 
 #[cfg(test)]
@@ -375,7 +368,10 @@ mod tests {
         assert_eq!(first.overrides, [("node.id".to_owned(), "7".to_owned())]);
         assert_eq!(first.version.as_ref().unwrap().version, KafkaVersion::new(4, 1, 2));
         assert_eq!(first.unit.as_deref(), Some("kafka.service"));
-        assert_eq!(search.brokers[1].config, ProcessConfig::UnknownDir { named: "rel.properties".into() });
+        assert_eq!(
+            search.brokers[1].config,
+            ProcessConfig::UnknownWorkingDir { relative_path: "rel.properties".into() }
+        );
         assert_eq!(search.brokers[1].version, None);
         assert_eq!(search.brokers[2].config, ProcessConfig::Path("/etc/kafka/server.properties".into()));
     }
@@ -404,9 +400,9 @@ mod tests {
         fs::write(proc.join("7/root/pod/libs/kafka_2.13-4.1.2.jar"), "").unwrap();
         let found = find_brokers(proc).brokers.remove(0);
         let inside = "/pod/server.properties".into();
-        assert_eq!(found.config, ProcessConfig::Elsewhere { inside });
+        assert_eq!(found.config, ProcessConfig::InContainer { path_inside: inside });
         assert_eq!(found.version.unwrap().version, KafkaVersion::new(4, 1, 2));
-        let log = crate::observe::log_file_of(proc, 7).unwrap();
+        let log = crate::observe::server_log_or_stdout_of(proc, 7).unwrap();
         assert_eq!(log, Some(proc.join("7/root/pod/server.log")));
     }
 }

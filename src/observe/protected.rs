@@ -12,22 +12,24 @@ use crate::client::network;
 pub(crate) fn is_protected(path: &Path) -> bool {
     let user = nix::unistd::geteuid().as_raw();
     // In a user namespace, the host's root has another id.
-    let root = Path::new("/").metadata().map_or(0, |stat| stat.uid());
-    let is_closed = |part: &Path| {
+    let root_uid = Path::new("/").metadata().map_or(0, |stat| stat.uid());
+    let is_safe = |part: &Path| {
         part.metadata().is_ok_and(|stat| {
+            // In a sticky dir such as `/tmp`, only the owner can replace an entry.
             let is_sticky = stat.is_dir() && stat.mode() & 0o1000 != 0;
-            [0, root, user].contains(&stat.uid()) && (is_sticky || stat.mode() & 0o022 == 0)
+            let others_can_write = stat.mode() & 0o022 != 0;
+            [0, root_uid, user].contains(&stat.uid()) && (is_sticky || !others_can_write)
         })
     };
     let real = path.canonicalize().ok();
-    path.is_absolute() && real.is_some_and(|real| path.ancestors().chain(real.ancestors()).all(is_closed))
+    path.is_absolute() && real.is_some_and(|real| path.ancestors().chain(real.ancestors()).all(is_safe))
 }
 
 /// Finds a protected program in `PATH`, which often has a directory of the broker's user.
 ///
 /// A demo finds none, because these programs reach the services of the real host.
 pub(crate) fn protected_program(name: &str) -> Option<PathBuf> {
-    if network::disabled().is_some() {
+    if network::why_disabled().is_some() {
         return None;
     }
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());

@@ -1,7 +1,5 @@
 //! Finds the partition dirs from which `krescue export` reads records: in the broker's log dirs, below a given folder,
 //! or in the *quarantine*, where applied plans keep their backups.
-//!
-//! A `BrokerCandidate` is a broker that krescue has found on this host, with its configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -12,13 +10,12 @@ use crate::disk::{DeletedSegment, DiskEntryKind, DiskError, HeldSegments, LOCK_F
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
-use crate::host::log_dirs::check_answering;
+use crate::host::log_dirs::check_log_dirs_with_timeout;
 use crate::host::{BrokerCandidate, broker_state_of, find_candidates, only_candidate, topic_settings};
 use crate::present::text::{plural, rate};
 use crate::settings::{BrokerConfig, SettingSource, Sourced};
 use crate::terms::{CommandLine, Placeholder, TopicPartition, rights};
 
-/// Where to look for the partitions.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum ExportFrom<'a> {
     /// The log dirs of this host's broker.
@@ -29,7 +26,6 @@ pub(crate) enum ExportFrom<'a> {
     Plan(&'a str),
 }
 
-/// What an export reads.
 #[derive(Debug, Default)]
 pub(crate) struct ExportSelection {
     /// In the order of their partition numbers.
@@ -44,7 +40,7 @@ pub(crate) struct ExportSelection {
     /// The disk to read the sources from. It keeps their deleted segments open.
     pub(crate) disk: HeldSegments,
     /// The segments that exist only as open files of the broker.
-    open: Vec<DeletedSegment>,
+    deleted_segments: Vec<DeletedSegment>,
 }
 
 /// A directory that has, or had, the files of a partition.
@@ -55,10 +51,18 @@ struct Replica {
     is_current: bool,
 }
 
+/// Where below a folder its partition dirs are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Children,
+    AnyLevel,
+}
+
 type Replicas = BTreeMap<TopicPartition, Vec<Replica>>;
 
 impl ExportSelection {
     /// Finds the partitions of `target`: `TOPIC`, `TOPIC-N`, the unambiguous `TOPIC:` and `TOPIC:N`, or a path.
+    /// `below_log_start` includes the segments that Kafka has renamed for deletion.
     pub(crate) fn find(
         context: &Context,
         target: &str,
@@ -71,57 +75,56 @@ impl ExportSelection {
         let target = if is_name { name } else { target };
         let mut selection = Self::default();
         let mut candidate = None;
-        let mut usable = Vec::new();
+        let mut usable_dirs = Vec::new();
         let replicas = match from {
-            ExportFrom::Broker if target.contains('/') || target == "." => named_dir(Path::new(target), None)?,
+            ExportFrom::Broker if target.contains('/') || target == "." => replica_at_path(Path::new(target), None)?,
             ExportFrom::Broker => {
                 let broker = candidate.insert(only_candidate(find_candidates(context)?)?);
-                let mut checked = check_answering(&broker.broker.log_dirs)?;
-                if checked.usable.is_empty() && !checked.broken.is_empty() {
-                    return Err(checked.broken.swap_remove(0).into());
+                let mut checked = check_log_dirs_with_timeout(&broker.broker.log_dirs)?;
+                if checked.usable.is_empty() && !checked.errors.is_empty() {
+                    return Err(checked.errors.swap_remove(0).into());
                 }
-                let left_out = checked.broken.iter().map(|error| format!("A log dir is left out: {error}."));
+                let left_out = checked.errors.iter().map(|error| format!("A log dir is left out: {error}."));
                 selection.warnings.extend(left_out);
-                selection.may_lack_partitions = !checked.broken.is_empty();
+                selection.may_lack_partitions = !checked.errors.is_empty();
                 if let Some(pid) = broker_state_of(broker, &checked.usable).pid() {
-                    selection.open = DeletedSegment::open_in(pid, &checked.usable);
+                    selection.deleted_segments = DeletedSegment::find_unlinked(pid, &checked.usable);
                 }
-                usable.clone_from(&checked.usable);
-                matching(selection.search(checked.usable, target, false)?, target, "the log dirs")?
+                usable_dirs.clone_from(&checked.usable);
+                selection.search(checked.usable, Depth::Children, target, "the log dirs")?
             }
-            ExportFrom::Folder(dir) if has_segments(dir)? => named_dir(dir, Some(target))?,
+            ExportFrom::Folder(dir) if has_segments(dir)? => replica_at_path(dir, Some(target))?,
             ExportFrom::Folder(dir) => {
-                matching(selection.search(vec![dir.to_owned()], target, true)?, target, &dir.display().to_string())?
+                selection.search(vec![dir.to_owned()], Depth::AnyLevel, target, &dir.display().to_string())?
             }
             ExportFrom::Plan(hash) => {
-                let plans = backups::select(context, Some(hash), None)?.into_iter();
+                let plans = backups::select_backups(context, Some(hash), None)?.into_iter();
                 let dirs = plans.map(|plan| plan.dir).filter(|dir| dir.exists()).collect();
-                matching(selection.search(dirs, target, true)?, target, &format!("the backup of plan {hash}"))?
+                selection.search(dirs, Depth::AnyLevel, target, &format!("the backup of plan {hash}"))?
             }
         };
-        // The current directory of a single partition is all that was asked for.
+        // An unreadable log dir does not matter if `target` is one partition and its current directory was found.
         selection.may_lack_partitions &= replicas.iter().all(|(partition, dirs)| {
             partition.topic == target.trim_end_matches(':') || !dirs.iter().any(|replica| replica.is_current)
         });
-        let log_dirs = selection.list(replicas, below_log_start)?;
+        let log_dirs = selection.add_sources(replicas, below_log_start)?;
         if let Some(broker) = &candidate {
-            selection.mark_compacted(context, broker, &usable);
+            selection.mark_compacted(context, broker, &usable_dirs);
         } else {
             let folders = Vec::from_iter(log_dirs.iter().cloned());
-            selection.mark_compacted(context, &owner_of(&folders), &folders);
+            selection.mark_compacted(context, &broker_with_dirs(&folders), &folders);
         }
         selection.limit_rate(context, candidate, log_dirs);
         Ok(selection)
     }
 
-    /// Finds the directories in `folders` whose name matches `target`. `is_deep` searches their subfolders too.
-    ///
-    /// A folder that cannot be listed is an error only if the others have no match.
-    fn search(&mut self, mut folders: Vec<PathBuf>, target: &str, is_deep: bool) -> Result<Replicas, OpError> {
+    /// Finds the directories in `dirs` whose name matches `target`. Errors call those dirs `place`. One that cannot
+    /// be listed is an error only if the others have no match.
+    fn search(&mut self, mut dirs: Vec<PathBuf>, depth: Depth, target: &str, place: &str) -> Result<Replicas, OpError> {
         let mut found = Replicas::new();
-        let mut seen = BTreeSet::new();
+        let mut inodes = BTreeSet::new();
         let mut failure = None;
-        while let Some(folder) = folders.pop() {
+        while let Some(folder) = dirs.pop() {
             let entries = ExportSource::entries(&RealStorage, &folder).unwrap_or_else(|error| {
                 self.warnings.push(format!("{} is left out: {}.", folder.display(), error.source));
                 self.may_lack_partitions = true;
@@ -130,26 +133,24 @@ impl ExportSelection {
             });
             for (file, stat) in entries {
                 // Symbolic links are followed, and may form a loop.
-                if stat.is_ok_and(|stat| stat.kind != DiskEntryKind::Dir || !seen.insert((stat.device, stat.inode))) {
+                if stat.is_ok_and(|stat| stat.kind != DiskEntryKind::Dir || !inodes.insert((stat.device, stat.inode))) {
                     continue;
                 }
                 let name = DirName::parse(&file);
                 let dir = folder.join(&file);
-                match name.partition().filter(|partition| is_match(partition, target)) {
-                    // In the quarantine, a folder above the log dir can have such a name too.
-                    Some(partition)
-                        if !is_deep || has_segments(&dir).unwrap_or(true) || dir.join(PARTITION_METADATA).exists() =>
-                    {
-                        let is_current = matches!(name, DirName::Normal(_));
-                        let replicas = found.entry(partition.clone()).or_default();
-                        replicas.push(Replica { dir, is_current });
-                    }
-                    _ if is_deep && file != "lost+found" => folders.push(dir),
-                    _ => {}
+                // In the quarantine, a folder above the log dir can have a partition's name too.
+                let has_log = |dir: &Path| has_segments(dir).unwrap_or(true) || dir.join(PARTITION_METADATA).exists();
+                if let Some(partition) = name.partition().filter(|partition| is_match(partition, target))
+                    && (depth == Depth::Children || has_log(&dir))
+                {
+                    let is_current = matches!(name, DirName::Normal(_));
+                    found.entry(partition.clone()).or_default().push(Replica { dir, is_current });
+                } else if depth == Depth::AnyLevel && file != "lost+found" {
+                    dirs.push(dir);
                 }
             }
         }
-        for segment in &self.open {
+        for segment in &self.deleted_segments {
             let name = segment.dir_name();
             if let Some(partition) = name.partition().filter(|partition| is_match(partition, target)) {
                 let replicas = found.entry(partition.clone()).or_default();
@@ -160,31 +161,31 @@ impl ExportSelection {
             }
         }
         match failure {
-            Some(error) if found.is_empty() => Err(unreadable(error)),
-            _ => Ok(found),
+            Some(error) if found.is_empty() => Err(listing_error(error)),
+            _ => require_one_topic(found, target, place),
         }
     }
 
     /// Lists the files of one replica of each partition. Returns the folders that the replicas are in.
-    fn list(&mut self, replicas: Replicas, below_log_start: bool) -> Result<BTreeSet<PathBuf>, OpError> {
+    fn add_sources(&mut self, replicas: Replicas, below_log_start: bool) -> Result<BTreeSet<PathBuf>, OpError> {
         let mut checkpoints: BTreeMap<PathBuf, ExportCheckpoints> = BTreeMap::new();
-        let none = ExportCheckpoints::default();
+        let no_checkpoints = ExportCheckpoints::default();
         let mut left_out = 0;
         for (partition, replicas) in replicas {
-            let replica = self.choose(&partition, replicas)?;
+            let replica = self.choose_replica(&partition, replicas)?;
             let entries = RealStorage.list(&replica.dir).unwrap_or_default();
-            let (wanted, renamed): (Vec<_>, Vec<_>) = DeletedSegment::of_dir(&replica.dir, &entries, &self.open)
-                .into_iter()
-                .partition(|segment| below_log_start || !segment.is_renamed);
-            self.disk.hold(wanted);
+            let deleted = DeletedSegment::find_in_dir(&replica.dir, &entries, &self.deleted_segments);
+            let (included, renamed): (Vec<_>, Vec<_>) =
+                deleted.into_iter().partition(|segment| below_log_start || !segment.is_renamed);
+            self.disk.keep_open(included);
             left_out += renamed.len() as u64;
             let parent = replica.dir.parent().unwrap_or(&replica.dir).to_owned();
             let of_parent: &ExportCheckpoints = checkpoints
                 .entry(parent)
                 .or_insert_with_key(|dir| ExportCheckpoints::read(&RealStorage, dir, &mut self.warnings));
             // The checkpoints describe the current directory, which may belong to a new topic of the same name.
-            let own = if replica.is_current { of_parent } else { &none };
-            let source = match ExportSource::list(&self.disk, &replica.dir, partition.clone(), own) {
+            let own_checkpoints = if replica.is_current { of_parent } else { &no_checkpoints };
+            let source = match ExportSource::list(&self.disk, &replica.dir, partition.clone(), own_checkpoints) {
                 Ok(source) => source,
                 Err(error) => {
                     self.unlisted.push((partition, error));
@@ -204,23 +205,22 @@ impl ExportSelection {
         if self.sources.is_empty()
             && let Some((_, error)) = self.unlisted.pop()
         {
-            return Err(unreadable(error));
+            return Err(listing_error(error));
         }
         Ok(checkpoints.into_keys().collect())
     }
 
     /// Chooses the current directory of a partition, or else its only one.
-    fn choose(&mut self, partition: &TopicPartition, replicas: Vec<Replica>) -> Result<Replica, OpError> {
+    fn choose_replica(&mut self, partition: &TopicPartition, replicas: Vec<Replica>) -> Result<Replica, OpError> {
         let command = |replica: &Replica| CommandLine::export().target(&replica.dir).to_string();
         let (mut best, mut others): (Vec<_>, Vec<_>) = replicas.into_iter().partition(|replica| replica.is_current);
         if best.is_empty() {
             best = std::mem::take(&mut others);
         }
-        let chosen = <[Replica; 1]>::try_from(best).map_err(|several| {
+        let [chosen] = <[Replica; 1]>::try_from(best).map_err(|several| {
             let error = OpError::usage(format!("{partition} is in {} directories", several.len()));
             several.iter().map(command).fold(error, OpError::hint)
-        });
-        let [chosen] = chosen?;
+        })?;
         if !chosen.is_current {
             self.warnings.push(format!("{partition} is read from {}.", chosen.dir.display()));
         }
@@ -231,12 +231,14 @@ impl ExportSelection {
         Ok(chosen)
     }
 
-    /// Lets the sources of a compacted topic have gaps. An export also works without the topic's settings.
+    /// Marks the sources of compacted topics, whose offsets may have gaps. It does nothing if the settings are
+    /// unreadable.
     fn mark_compacted(&mut self, context: &Context, broker: &BrokerCandidate, log_dirs: &[PathBuf]) {
+        // `true` allows reading the metadata log.
         let Ok(topics) = topic_settings(&context.settings, broker, log_dirs, true) else {
             return;
         };
-        let config_of = topics.lookup();
+        let config_of = topics.config_lookup();
         for source in self.sources.iter_mut().filter(|source| config_of(&source.partition.topic).compact) {
             source.set_compacted();
         }
@@ -250,7 +252,7 @@ impl ExportSelection {
             return;
         }
         let log_dirs: Vec<PathBuf> = folders.into_iter().filter(|dir| dir.join(LOCK_FILE).exists()).collect();
-        let candidate = candidate.unwrap_or_else(|| owner_of(&log_dirs));
+        let candidate = candidate.unwrap_or_else(|| broker_with_dirs(&log_dirs));
         if !log_dirs.is_empty() && !broker_state_of(&candidate, &log_dirs).is_down() {
             self.rate = Some(limit.value);
             self.warnings.push(format!(
@@ -261,12 +263,15 @@ impl ExportSelection {
     }
 }
 
-/// Returns a broker of which only its `log_dirs` are known.
-fn owner_of(log_dirs: &[PathBuf]) -> BrokerCandidate {
-    BrokerCandidate::new("", BrokerConfig::of_log_dirs(Sourced::new(log_dirs.to_vec(), SettingSource::Default)))
+/// Returns a stand-in broker with default settings, for directories that were found without a configuration.
+fn broker_with_dirs(log_dirs: &[PathBuf]) -> BrokerCandidate {
+    BrokerCandidate::new(
+        "",
+        BrokerConfig::default_with_log_dirs(Sourced::new(log_dirs.to_vec(), SettingSource::Default)),
+    )
 }
 
-fn unreadable(error: DiskError) -> OpError {
+fn listing_error(error: DiskError) -> OpError {
     let DiskError { path, source, .. } = error;
     OpError::failed(format!("cannot list {}", path.display())).code(ErrorCode::FileUnreadable).because(&source).hint(
         rights::by_user(
@@ -278,11 +283,11 @@ fn unreadable(error: DiskError) -> OpError {
 
 fn has_segments(dir: &Path) -> Result<bool, OpError> {
     let listed = ExportSource::list(&RealStorage, dir, TopicPartition::new("", 0), &ExportCheckpoints::default());
-    Ok(listed.map_err(unreadable)?.has_segments())
+    Ok(listed.map_err(listing_error)?.has_segments())
 }
 
 /// Returns a directory that was named by its path. A directory whose name is not Kafka's is the partition `target`.
-fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
+fn replica_at_path(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
     if !has_segments(dir)? {
         return Err(OpError::usage(format!("{} has no segments", dir.display()))
             .code(ErrorCode::PartitionNotFound)
@@ -316,8 +321,7 @@ fn is_match(partition: &TopicPartition, target: &str) -> bool {
     partition.topic == target.trim_end_matches(':') || parse_partition(target).is_ok_and(|named| named == *partition)
 }
 
-/// Checks that `found` has partitions of exactly one topic. Errors call the searched folders `place`.
-fn matching(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpError> {
+fn require_one_topic(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpError> {
     let topics: BTreeSet<&str> = found.keys().map(|partition| partition.topic.as_str()).collect();
     match (topics.len(), parse_partition(target).ok()) {
         (0, _) => Err(OpError::usage(format!("no segments of {target} are in {place}"))

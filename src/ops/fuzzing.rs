@@ -1,7 +1,7 @@
 //! Entry points for fuzzers into private parsers. A parser that has an encoder returns what it read, encoded again.
 
 use super::rescue_pod::{RescuePod, RescueRequest};
-use crate::disk::{ext_bytes_in, parse_mount};
+use crate::disk::{parse_mount, size_in_ext_superblock};
 use crate::format::remote_log_metadata;
 use crate::plan::evacuation::GapMap;
 use crate::plan::loss::AcceptedLosses;
@@ -41,5 +41,5 @@ pub fn mount(line: &[u8]) -> bool {
 
 /// Returns the size of the ext file system with this superblock.
 pub fn superblock(block: &[u8]) -> Option<u64> {
-    ext_bytes_in(block)
+    size_in_ext_superblock(block)
 }

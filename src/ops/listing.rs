@@ -6,11 +6,10 @@ use crate::engine::{EngineError, JobState, JobSummary};
 use crate::host::identity::read_meta;
 use crate::host::{Host, VersionBasis};
 use crate::log::Severity;
-use crate::observe::UnitCommands;
+use crate::observe::UnitHoldCommands;
 use crate::ops::Context;
 use crate::ops::offline::check_version_before_planning;
-use crate::plan::PlanKind;
-use crate::plan::{LogDirPlan, RecoveryPlan, StopState};
+use crate::plan::{LogDirPlan, PlanKind, RecoveryPlan, StopState};
 use crate::present::facts::{BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview, SupervisorOverview};
 use crate::present::metadata;
 use crate::settings::SettingSource;
@@ -18,35 +17,35 @@ use crate::terms::Timestamp;
 
 /// Reads the names, sizes and checkpoints of the log dirs, but no batch.
 pub(crate) fn list_log_dirs(context: &Context, host: &Host) -> Result<Vec<LogDirOverview>, EngineError> {
-    let made = host.start_plan(host.structure_spec(context))?.join()?;
-    Ok(listed_facts(&made.plan, host))
+    let listing = host.start_plan(host.structure_spec(context))?.join()?;
+    Ok(log_dir_overviews(&listing.plan, host))
 }
 
 /// Returns the facts of each log dir, from a plan that read no batch. Unreadable log dirs are included, so that they
 /// are not mistaken for empty ones.
-pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirOverview> {
-    let mut facts: Vec<LogDirOverview> = plan.log_dirs.iter().map(dir_facts).collect();
-    add_broken(&mut facts, host);
-    let denials = host.user_denials();
+pub(crate) fn log_dir_overviews(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirOverview> {
+    let mut facts: Vec<LogDirOverview> = plan.log_dirs.iter().map(dir_overview).collect();
+    add_host_findings(&mut facts, host);
+    let denials = host.denials_without_paths();
     for dir in &mut facts {
-        let of_partitions = dir.partitions.iter_mut().flat_map(|log| {
-            let mut findings = log.findings.iter();
-            if findings.any(|finding| denials.explains(finding)) {
+        // What startup reads of a partition is unknown if this user lacks the permission for its files.
+        for log in &mut dir.partitions {
+            if log.findings.iter().any(|finding| denials.explains(finding)) {
                 log.startup_reads = None;
             }
-            &mut log.findings
-        });
+        }
+        let of_partitions = dir.partitions.iter_mut().flat_map(|log| &mut log.findings);
         for finding in dir.findings.iter_mut().chain(of_partitions) {
-            *finding = denials.judged(finding.clone());
+            *finding = denials.soften_if_denied(finding.clone());
         }
     }
     facts
 }
 
-fn dir_facts(dir: &LogDirPlan) -> LogDirOverview {
-    let fatal = dir.findings.iter().any(|finding| finding.severity == Severity::Fatal);
+fn dir_overview(dir: &LogDirPlan) -> LogDirOverview {
+    let has_fatal_finding = dir.findings.iter().any(|finding| finding.severity == Severity::Fatal);
     // A log dir that could not be listed has no partitions, and how the broker stopped is unknown.
-    let stop = (!fatal || !dir.partitions.is_empty()).then_some(dir.stop);
+    let stop = (!has_fatal_finding || !dir.partitions.is_empty()).then_some(dir.stop);
     let why = match stop {
         Some(StopState::Clean) => ".kafka_cleanshutdown exists",
         Some(StopState::Unclean) => "no .kafka_cleanshutdown",
@@ -68,23 +67,19 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirOverview {
     }
 }
 
-fn add_broken(facts: &mut Vec<LogDirOverview>, host: &Host) {
+fn add_host_findings(facts: &mut Vec<LogDirOverview>, host: &Host) {
     for (dir, finding) in host.findings() {
         let Some(path) = dir else { continue };
-        match facts.iter_mut().find(|facts| facts.path == path) {
-            Some(known) => known.findings.push(finding),
-            None => facts.push(LogDirOverview {
-                path,
-                stop: None,
-                why: String::new(),
-                findings: vec![finding],
-                partitions: Vec::new(),
-            }),
+        if let Some(overview) = facts.iter_mut().find(|facts| facts.path == path) {
+            overview.findings.push(finding);
+        } else {
+            let findings = vec![finding];
+            facts.push(LogDirOverview { path, stop: None, why: String::new(), findings, partitions: Vec::new() });
         }
     }
 }
 
-/// Returns [`broker_facts`] for log dirs that `job` locked last. A running job holds their locks, so the broker is stopped.
+/// Works like [`broker_facts`], but takes the broker to be stopped while `job` is running and holds the locks.
 pub(crate) fn broker_facts_with_job(
     context: &Context,
     host: &Host,
@@ -111,10 +106,10 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
         config: broker.path.clone(),
         broker_state: host.broker_state.summary(),
         supervisor: host.candidate.unit.clone().map(|name| {
-            let UnitCommands { hold, release } = UnitCommands::of(&name);
+            let UnitHoldCommands { stop_and_hold: hold, release } = UnitHoldCommands::for_unit(&name);
             SupervisorOverview { name, hold, release }
         }),
-        flags: flags(context, host),
+        flags: selecting_flags(context, host),
         metadata: metadata_lines(host),
         act_refused: check_version_before_planning(host, PlanKind::Recover).err().map(|refusal| refusal.message),
         at,
@@ -124,7 +119,7 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
 /// Describes the cluster metadata on disk, a line for each subject.
 pub(crate) fn metadata_lines(host: &Host) -> Vec<String> {
     match &host.topics().node {
-        Some(node) => metadata::lines(node),
+        Some(node) => metadata::summary_lines(node),
         None if host.topics().is_zookeeper => vec![
             "The broker uses ZooKeeper, so its disk has no cluster metadata. If ZooKeeper cannot be read, give \
              krescue the topic settings with --topic-config FILE or --bootstrap."
@@ -135,7 +130,7 @@ pub(crate) fn metadata_lines(host: &Host) -> Vec<String> {
 }
 
 /// Returns the flags that select this broker, independently of environment variables.
-fn flags(context: &Context, host: &Host) -> Vec<String> {
+fn selecting_flags(context: &Context, host: &Host) -> Vec<String> {
     let broker = &host.candidate.broker;
     let mut flags = Vec::new();
     if let Some(path) = &broker.path {

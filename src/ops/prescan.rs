@@ -27,8 +27,8 @@ use crate::terms::{CommandLine, KafkaVersion, shell};
 
 /// The settings are read again after this many passes. That can cost more than a pass.
 const PASSES_PER_REFRESH: u64 = 10;
-/// The checks of the transaction indexes and of skipped batches each take about this fraction of an interval.
-const INDEX_CHECK_RATIO: u64 = 4;
+/// The checks of the transaction indexes and of skipped batches each take about one interval divided by this.
+const CHECK_TIME_DIVISOR: u64 = 4;
 
 /// What the service remembers of its broker, also while that is stopped.
 struct FollowedBroker {
@@ -41,43 +41,42 @@ struct FollowedBroker {
 impl FollowedBroker {
     fn new(context: &Context, candidate: BrokerCandidate) -> Result<Self, OpError> {
         let host = Host::open(context, candidate, HostAccess::FILES)?;
-        Ok(Self { configs: host.topics().lookup(), candidate: host.candidate, topics: BTreeSet::new() })
+        Ok(Self { configs: host.topics().config_lookup(), candidate: host.candidate, topics: BTreeSet::new() })
     }
 
     fn log_dirs(&self) -> &[PathBuf] {
         &self.candidate.broker.log_dirs.value
     }
 
-    /// Takes the configuration with which the broker runs now. That of a stopped broker may lack its overrides.
-    fn find_again(&mut self, context: &Context) -> Option<()> {
-        let known = &self.candidate.broker;
+    /// Takes the configuration with which the broker runs now. A stopped broker keeps the old one, because only the
+    /// command line of its process shows the `--override` settings.
+    fn reload_configuration(&mut self, context: &Context) -> Option<()> {
+        let previous = &self.candidate.broker;
         let candidate = find_candidates(context).ok()?.candidates.into_iter().find(|candidate| {
             let dirs = &candidate.broker.log_dirs.value;
-            let is_same = dirs.iter().any(|dir| known.log_dirs.value.contains(dir))
-                || (known.path.is_some() && candidate.broker.path == known.path);
+            let is_same = dirs.iter().any(|dir| previous.log_dirs.value.contains(dir))
+                || (previous.path.is_some() && candidate.broker.path == previous.path);
             is_same && broker_state_of(candidate, dirs).is_running()
         })?;
-        if candidate.broker.log_dirs.value == self.log_dirs() {
-            self.candidate = candidate;
-        } else {
-            self.candidate = Self::new(context, candidate).ok()?.candidate;
-        }
+        let has_same_dirs = candidate.broker.log_dirs.value == self.log_dirs();
+        self.candidate = if has_same_dirs { candidate } else { Self::new(context, candidate).ok()?.candidate };
         Some(())
     }
 
     /// Lists the log dirs. Reads the topic settings if `refresh` is set or a topic is new.
-    fn list(&mut self, context: &Context, refresh: bool) -> Vec<PassDir> {
+    fn list_dirs(&mut self, context: &Context, refresh: bool) -> Vec<PassDir> {
         if refresh {
-            self.find_again(context);
+            self.reload_configuration(context);
         }
         let dirs: Vec<_> = self.log_dirs().iter().map(|dir| PassDir::list(dir)).collect();
         let topics = || dirs.iter().flat_map(PassDir::topics);
         if refresh || topics().any(|topic| !self.topics.contains(topic)) {
-            // Without the metadata the known settings stay, because other index settings would restart the scans.
-            if let Ok(read) = cluster_topic_settings(&context.settings, &self.candidate, self.log_dirs())
-                && (read.image.is_some() || read.file.is_some())
+            // Keep the known settings if no source of topic settings was read. A saved scan is valid only for the index
+            // settings that it was made with, so falling back to the defaults could restart it.
+            if let Ok(settings) = cluster_topic_settings(&context.settings, &self.candidate, self.log_dirs())
+                && (settings.image.is_some() || settings.file.is_some())
             {
-                self.configs = read.lookup();
+                self.configs = settings.config_lookup();
             }
             self.topics = topics().map(str::to_owned).collect();
         }
@@ -86,22 +85,22 @@ impl FollowedBroker {
 
     /// Checks about `bytes` of the flushed segments whose transaction indexes no earlier check has reached.
     fn check_txn_indexes(&self, state_dir: &Path, bytes: u64, rate_limit: &ReadRateLimiter) -> Option<TxnIndexCheck> {
-        // A recovery needs the disk, and changes the indexes.
+        // While the broker is stopped, a recovery may be using the disk and changing the indexes.
         if !broker_state_of(&self.candidate, self.log_dirs()).is_running() {
             return None;
         }
         let listing = list_segments(self.log_dirs())?;
-        Some(TxnIndexCheck::continued(&RealStorage, &listing, state_dir, bytes, rate_limit))
+        Some(TxnIndexCheck::check_next_segments(&RealStorage, &listing, state_dir, bytes, rate_limit))
     }
 
-    /// Checks about `bytes` of what a recovery has skipped, once the broker serves. Returns the damaged partitions.
+    /// Checks about `bytes` of the batches that krescue's last recovery left unread, once the broker has finished its
+    /// startup. Returns the damaged partitions.
     fn check_skipped(&self, context: &Context, bytes: u64, stop: &AtomicBool) -> Option<Vec<PathBuf>> {
-        let unchecked = unchecked_segments(context, self.log_dirs());
-        let mut planned = 0;
+        let mut planned_bytes = 0;
         let mut segments = Vec::new();
-        for segment in unchecked {
-            if planned <= bytes {
-                planned += segment.bytes;
+        for segment in unchecked_segments(context, self.log_dirs()) {
+            if planned_bytes <= bytes {
+                planned_bytes += segment.bytes;
                 segments.push(segment);
             }
         }
@@ -110,7 +109,7 @@ impl FollowedBroker {
         }
         let mut candidate = self.candidate.clone();
         candidate.pid = broker_state_of(&candidate, self.log_dirs()).pid();
-        let host = Host::open(context, candidate, HostAccess::ALL_FILES).ok()?.live();
+        let host = Host::open(context, candidate, HostAccess::ALL_FILES).ok()?.uncached();
         if !host.broker_state.is_running() || starting_process(&host).is_ok() {
             return None;
         }
@@ -138,33 +137,34 @@ pub(crate) fn run_prescan(
     stop: &Arc<AtomicBool>,
     on_pass: &mut dyn FnMut(PassReport),
 ) -> Result<(), OpError> {
-    check_host(context)?;
+    check_can_prescan(context)?;
     let mut broker = FollowedBroker::new(context, candidate)?;
     let state_dir = &context.state_dir()?.value;
     let rate = context.settings.live_read_rate.value;
-    let rate_limit = || ReadRateLimiter::limited(Some(rate)).until(Arc::clone(stop));
+    let rate_limit = || ReadRateLimiter::with_rate(Some(rate)).with_stop_flag(Arc::clone(stop));
     let mut scanner = Prescanner::new(state_dir, broker.log_dirs(), rate_limit(), has_disk_errors)
-        .map_err(|error| unusable_state(state_dir, &error))?;
+        .map_err(|error| state_dir_error(state_dir, &error))?;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let index_bytes = rate.saturating_mul(interval.as_secs()) / INDEX_CHECK_RATIO;
-    let mut indexes: Option<TxnIndexCheck> = None;
+    let check_bytes = rate.saturating_mul(interval.as_secs()) / CHECK_TIME_DIVISOR;
+    let mut index_check: Option<TxnIndexCheck> = None;
     let mut damaged: Vec<PathBuf> = Vec::new();
-    for number in 1_u64.. {
+    for pass_number in 1_u64.. {
         let started = Instant::now();
-        let refresh = number.is_multiple_of(PASSES_PER_REFRESH);
-        let dirs = broker.list(context, refresh);
-        let Some(mut outcome) = scanner.pass(dirs, &broker.configs) else {
+        let is_refresh_due = pass_number.is_multiple_of(PASSES_PER_REFRESH);
+        let dirs = broker.list_dirs(context, is_refresh_due);
+        let Some(mut outcome) = scanner.run_pass(dirs, &broker.configs) else {
             break;
         };
         for partition in damaged {
-            let failure = (partition.parent().unwrap_or(&partition).to_owned(), PassFailure::Corrupt(partition));
+            let failure =
+                (partition.parent().unwrap_or(&partition).to_owned(), PassFailure::CorruptPartition(partition));
             if !outcome.failures.contains(&failure) {
                 outcome.failures.push(failure);
             }
         }
-        let failures = outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir));
+        let failures = outcome.failures.iter().map(|(dir, failure)| failure_problem(context, dir, failure, state_dir));
         let wrong_indexes =
-            indexes.iter().flat_map(|check| &check.problems).filter_map(|problem| index_problem(context, problem));
+            index_check.iter().flat_map(|check| &check.problems).filter_map(|problem| index_problem(context, problem));
         on_pass(PassReport {
             time: clock::now().rfc3339(),
             partitions: outcome.partitions,
@@ -174,10 +174,10 @@ pub(crate) fn run_prescan(
             sync_ms: millis(outcome.sync_time),
             problems: failures.chain(wrong_indexes).collect(),
         });
-        if refresh || indexes.as_ref().is_none_or(|check| check.unread_segments > 0) {
-            indexes = broker.check_txn_indexes(state_dir, index_bytes, &rate_limit());
+        if is_refresh_due || index_check.as_ref().is_none_or(|check| check.unread_segments > 0) {
+            index_check = broker.check_txn_indexes(state_dir, check_bytes, &rate_limit());
         }
-        damaged = broker.check_skipped(context, index_bytes, stop).unwrap_or_default();
+        damaged = broker.check_skipped(context, check_bytes, stop).unwrap_or_default();
         release_free_memory();
         // A pass that outlasts the interval means a busy disk, which must not be synced without a pause.
         let pause = interval.saturating_sub(started.elapsed()).max(interval / 2);
@@ -188,8 +188,8 @@ pub(crate) fn run_prescan(
     Ok(())
 }
 
-fn check_host(context: &Context) -> Result<(), OpError> {
-    if let Some(why) = context.forbidden() {
+fn check_can_prescan(context: &Context) -> Result<(), OpError> {
+    if let Some(why) = context.read_only_reason() {
         return Err(OpError::refused(format!("prescan writes to the state dir, but {why}")).code(ErrorCode::ReadOnly));
     }
     VolumeSync::outdated_kernel().map_or(Ok(()), |release| {
@@ -200,7 +200,7 @@ fn check_host(context: &Context) -> Result<(), OpError> {
     })
 }
 
-fn unusable_state(state_dir: &Path, error: &io::Error) -> OpError {
+fn state_dir_error(state_dir: &Path, error: &io::Error) -> OpError {
     let dir = state_dir.display();
     let refusal = if error.kind() == io::ErrorKind::WouldBlock {
         OpError::refused(format!("another prescan is using the state dir {dir}"))
@@ -224,16 +224,16 @@ fn index_problem(context: &Context, wrong: &Problem) -> Option<PassProblem> {
     Some(PassProblem { dir: wrong.dir.as_ref()?.display().to_string(), reason: "transaction_index", text })
 }
 
-fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {
+fn failure_problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {
     let dir = log_dir.display().to_string();
     let state = state_dir.display();
     let (reason, text) = match failure {
         PassFailure::Unreadable(cause) => ("unreadable", format!("The log dir {dir} was not fully scanned: {cause}.")),
-        PassFailure::Unsupported => (
+        PassFailure::UnsupportedFileSystem => (
             "unsupported",
             format!("The log dir {dir} is skipped: its file system cannot prove that a file is unchanged."),
         ),
-        PassFailure::Disk(cause) => (
+        PassFailure::DiskFailed(cause) => (
             "disk_error",
             format!(
                 "The disk of {dir} had an error: {cause}. Its saved scan is deleted, and it is skipped until the host \
@@ -241,14 +241,12 @@ fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: 
                 CommandLine::verify()
             ),
         ),
-        PassFailure::Corrupt(path) => {
+        PassFailure::CorruptPartition(path) => {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let only = CommandLine::verify().each(parse_partition(&name), |line, partition| line.partition(&partition));
             let command = only.with(&location_options(context));
-            (
-                "corrupt_batch",
-                format!("The partition {name} has a corrupt batch, and its scan stops there. Next: {command}"),
-            )
+            let text = format!("The partition {name} has a corrupt batch, and its scan stops there. Next: {command}");
+            ("corrupt_batch", text)
         }
         PassFailure::StateUntrusted(folder) => (
             "state_untrusted",

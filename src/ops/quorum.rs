@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 use crate::check::health::controller::{ControllerSample, FileTotal, KnownVoter, MetadataLogSample, NoLeaderView};
-use crate::check::health::{PartitionReplication, Refusals};
+use crate::check::health::{PartitionReplication, WriteRefusals};
 use crate::client::{Address, Client, ClientError, KafkaError};
 use crate::context::clock;
 use crate::disk::RealStorage;
@@ -19,22 +19,20 @@ use crate::engine::read_quorum_state;
 use crate::format::file_name::PartitionFile;
 use crate::format::metadata_record::Voter;
 use crate::host::launch::Launch;
-use crate::host::ports::{reach_voters, voter_addresses};
+use crate::host::ports::{probe_voters, voter_addresses};
 use crate::host::{BrokerCandidate, Host};
 use crate::metadata::MetadataImage;
 use crate::observe::cluster::Quorum;
 use crate::ops::Context;
-use crate::ops::cluster::connection::{controller_client, lacks_controller_login, runtime};
+use crate::ops::cluster::connection::{controller_client, lacks_controller_login, new_runtime};
 use crate::ops::metadata::follower::metadata_files;
 use crate::terms::Timestamp;
 
 /// A healthy quorum elects a leader, and its voters find that leader, within this time.
 const ELECTION_TIME: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
-
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The content of this node's metadata log.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct MetadataView<'a> {
     pub(crate) image: Option<&'a MetadataImage>,
@@ -43,13 +41,12 @@ pub(crate) struct MetadataView<'a> {
 }
 
 impl<'a> MetadataView<'a> {
-    pub(crate) fn of(host: &'a Host) -> Self {
-        let topics = host.current_topics();
+    pub(crate) fn from_host(host: &'a Host) -> Self {
+        let topics = host.topics_with_log();
         Self { image: topics.image.as_deref(), voters: &topics.voters }
     }
 }
 
-/// Samples the quorum and the metadata log of a dedicated controller.
 pub(crate) struct ControllerSampler {
     candidate: BrokerCandidate,
     launch: Launch,
@@ -67,7 +64,7 @@ enum LastEpoch {
 }
 
 impl ControllerSampler {
-    pub(crate) fn of(host: &Host) -> Self {
+    pub(crate) fn new(host: &Host) -> Self {
         Self {
             candidate: host.candidate.clone(),
             launch: host.launch.clone(),
@@ -81,19 +78,18 @@ impl ControllerSampler {
         // The time is taken first, so that it fits `metadata`. The requests can wait seconds for a frozen voter.
         let at = clock::now();
         let addresses = voter_addresses(&self.candidate.broker, metadata.voters);
-        let leader_view = self.settled_view(&addresses);
+        let leader_view = self.view_after_election(&addresses);
         let unreachable = if leader_view.is_ok() { Vec::new() } else { self.unreachable_voters(metadata.voters) };
-        let known = |(id, address)| KnownVoter { id, address, is_unreachable: unreachable.contains(&id) };
+        let to_voter = |(id, address)| KnownVoter { id, address, is_unreachable: unreachable.contains(&id) };
         let dir = self.candidate.metadata_log();
         let state = dir.as_ref().and_then(|dir| read_quorum_state(&RealStorage, dir)?.ok());
+        let state_with_leader = state.filter(|state| state.leader_id >= 0);
         ControllerSample {
             at,
-            node: self.node,
+            own_id: self.node,
             leader_view,
-            voters: addresses.into_iter().map(known).collect(),
-            stored_leader: state
-                .filter(|state| state.leader_id >= 0)
-                .map(|state| (state.leader_id, state.leader_epoch)),
+            voters: addresses.into_iter().map(to_voter).collect(),
+            stored_leader: state_with_leader.map(|state| (state.leader_id, state.leader_epoch)),
             log: dir.as_ref().zip(metadata.image).map(|(dir, image)| log_sample(dir, image)),
         }
     }
@@ -101,20 +97,19 @@ impl ControllerSampler {
     /// Asks for the leader view, and repeats that for up to `ELECTION_TIME` while an election may explain the answer:
     /// there is no leader, or a new one has had no fetch from some voter yet. A state that the last sample showed too
     /// is no election, and is returned at once.
-    fn settled_view(&mut self, addresses: &[(i32, String)]) -> Result<Quorum, NoLeaderView> {
+    fn view_after_election(&mut self, addresses: &[(i32, String)]) -> Result<Quorum, NoLeaderView> {
         let begin = Instant::now();
         loop {
             let view = self.clients.ask(addresses).leader_view;
-            let (epoch, is_settled) = match &view {
-                Ok(quorum) => {
-                    (LastEpoch::Led(quorum.epoch), quorum.voters.iter().all(|voter| voter.last_caught_up.is_some()))
-                }
-                Err(why) => (LastEpoch::Leaderless, *why != NoLeaderView::NoLeader),
+            let epoch = view.as_ref().map_or(LastEpoch::Leaderless, |quorum| LastEpoch::Led(quorum.epoch));
+            let may_be_electing = match &view {
+                Ok(quorum) => quorum.voters.iter().any(|voter| voter.last_caught_up.is_none()),
+                Err(why) => *why == NoLeaderView::NoLeader,
             };
-            if is_settled || epoch == self.last_epoch || begin.elapsed() >= ELECTION_TIME {
+            if !may_be_electing || epoch == self.last_epoch || begin.elapsed() >= ELECTION_TIME {
                 self.last_epoch = epoch;
                 return match view {
-                    Ok(quorum) if quorum.current_voters().is_none() => Err(NoLeaderView::Failed(
+                    Ok(quorum) if quorum.live_voters().is_none() => Err(NoLeaderView::Failed(
                         "the active controller does not report when the voters fetch".to_owned(),
                     )),
                     view => view,
@@ -128,9 +123,9 @@ impl ControllerSampler {
     /// the controller, which may still reach it. `recorded` has the voters in the metadata log.
     fn unreachable_voters(&self, recorded: &[Voter]) -> Vec<i32> {
         let mut ids = Vec::new();
-        for (id, voter) in reach_voters(&self.candidate.broker, recorded) {
-            let is_evidence = Address::parse(&voter.address).is_ok_and(|address| self.launch.reaches_alike(&address));
-            if voter.refused.is_some() && is_evidence {
+        for (id, voter) in probe_voters(&self.candidate.broker, recorded) {
+            let is_evidence = Address::parse(&voter.address).is_ok_and(|address| self.launch.shares_route_to(&address));
+            if voter.connect_error.is_some() && is_evidence {
                 ids.push(id);
             }
         }
@@ -171,7 +166,7 @@ fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
         fenced_brokers: image.brokers().filter(|(_, broker)| broker.fenced).map(|(id, _)| id).collect(),
         topics: image.topics().count() as u64,
         partitions: image.partitions().count() as u64,
-        refusals: Refusals::count(partitions, image, None),
+        refusals: WriteRefusals::count(partitions, image, None),
     }
 }
 
@@ -197,7 +192,7 @@ impl VoterClients {
             context: context.clone(),
             candidate: candidate.clone(),
             clients: BTreeMap::new(),
-            runtime: runtime().map_err(|error| error.in_one_line()),
+            runtime: new_runtime().map_err(|error| error.in_one_line()),
         }
     }
 
@@ -207,13 +202,13 @@ impl VoterClients {
         if lacks_controller_login(&self.context, &self.candidate) {
             return without_answer(NoLeaderView::NeedsLogin);
         }
-        match self.send(voters) {
-            Ok(answers) => self.combine(answers),
+        match self.send_to_all(voters) {
+            Ok(replies) => self.combine_replies(replies),
             Err(cause) => without_answer(NoLeaderView::Failed(cause)),
         }
     }
 
-    fn send(&mut self, voters: &[(i32, String)]) -> Result<Vec<VoterReply>, String> {
+    fn send_to_all(&mut self, voters: &[(i32, String)]) -> Result<Vec<VoterReply>, String> {
         let mut requests = JoinSet::new();
         for (id, address) in voters.iter().cloned() {
             // A voter without an endpoint cannot lead either.
@@ -236,13 +231,13 @@ impl VoterClients {
     /// Takes the leader view with the highest epoch from the replies, and keeps the connections that are still usable.
     /// Without a view, the quorum counts as leaderless only if a voter has denied being the leader, and every failure
     /// was a timeout or a failed connect.
-    fn combine(&mut self, answers: Vec<VoterReply>) -> VoterAnswers {
+    fn combine_replies(&mut self, replies: Vec<VoterReply>) -> VoterAnswers {
         let mut views = Vec::new();
         let mut silent = Vec::new();
         let mut has_follower = false;
-        let mut failure = None;
-        let mut absence = None;
-        for VoterReply { id, address, client, result } in answers {
+        let mut other_failure = None;
+        let mut absence_cause = None;
+        for VoterReply { id, address, client, result } in replies {
             match result {
                 Some(Ok(quorum)) => views.push(quorum),
                 Some(Err(ClientError::Refused { code, .. })) if code == KafkaError::NOT_LEADER_OR_FOLLOWER => {
@@ -251,7 +246,7 @@ impl VoterClients {
                 // A connection with an unanswered request is of no further use, so its client is dropped.
                 None => {
                     silent.push(id);
-                    absence = Some(format!("controller {id} did not answer in {} s", ANSWER_TIMEOUT.as_secs()));
+                    absence_cause = Some(format!("controller {id} did not answer in {} s", ANSWER_TIMEOUT.as_secs()));
                     continue;
                 }
                 Some(Err(error)) => {
@@ -260,20 +255,20 @@ impl VoterClients {
                     }
                     let text = Some(format!("controller {id}: {}", error.in_one_line()));
                     if matches!(error, ClientError::TimedOut { .. } | ClientError::Connect { .. }) {
-                        absence = text;
+                        absence_cause = text;
                     } else {
-                        failure = text;
+                        other_failure = text;
                     }
                     continue;
                 }
             }
             self.clients.insert(address, client);
         }
-        let leader_view = views.into_iter().max_by_key(|quorum| quorum.epoch).ok_or_else(|| match failure {
+        let leader_view = views.into_iter().max_by_key(|quorum| quorum.epoch).ok_or_else(|| match other_failure {
             // The controller that has refused krescue may be the leader.
             Some(cause) => NoLeaderView::Failed(cause),
             None if has_follower => NoLeaderView::NoLeader,
-            None => NoLeaderView::Failed(absence.unwrap_or_else(|| "the voters are unknown".to_owned())),
+            None => NoLeaderView::Failed(absence_cause.unwrap_or_else(|| "the voters are unknown".to_owned())),
         });
         VoterAnswers { leader_view, silent }
     }

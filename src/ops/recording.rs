@@ -28,8 +28,8 @@ pub(crate) struct Recorder {
     path: PathBuf,
     file: BufWriter<File>,
     /// A startup report that came too early. It is merged into the next one.
-    waiting: Option<StartupReport>,
-    written: Option<Timestamp>,
+    deferred_report: Option<StartupReport>,
+    last_report_at: Option<Timestamp>,
     /// The earliest time for the next sample of the cluster.
     cluster_due: Option<Timestamp>,
 }
@@ -46,13 +46,14 @@ impl Recorder {
                 .code(ErrorCode::InsideLogDir)
                 .hint("Choose a path outside the log dirs. Unexpected files there can make Kafka fail."));
         }
-        let file = files::create_new(&path, files::SHARED).map_err(|error| {
+        let file = files::create_new(&path, files::SHARED_MODE).map_err(|error| {
             OpError::usage(format!("cannot record to {}", path.display()))
                 .code(ErrorCode::FileUnwritable)
                 .because(&error)
                 .hint("Choose a file that does not exist yet, in a writable directory.")
         })?;
-        let mut recorder = Self { path, file: BufWriter::new(file), waiting: None, written: None, cluster_due: None };
+        let file = BufWriter::new(file);
+        let mut recorder = Self { path, file, deferred_report: None, last_report_at: None, cluster_due: None };
         recorder.write(&Header::new(host, at)).map_err(|error| recorder.write_error(&error))?;
         Ok(recorder)
     }
@@ -64,34 +65,33 @@ impl Recorder {
             .hint("Check that its volume has free space, or record to another file.")
     }
 
-    /// Returns the absolute path of the recording.
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// Records a fact that was observed at `at`. A sample of the cluster that comes too soon is dropped, and a startup
     /// report (`Fact::Boot`) that comes too soon is merged into the next one.
-    pub(crate) fn take(&mut self, at: Timestamp, fact: Fact) -> io::Result<()> {
+    pub(crate) fn record(&mut self, at: Timestamp, fact: Fact) -> io::Result<()> {
         if let Fact::Cluster(facts) = &fact {
             if self.cluster_due.is_some_and(|due| at < due) {
                 return Ok(());
             }
             let rows = i64::try_from(facts.rows.len()).unwrap_or(i64::MAX);
-            let ms = rows.saturating_mul(1000) / MAX_REPLICAS_PER_SECOND;
-            self.cluster_due = Some(Timestamp(at.0.saturating_add(ms)));
+            let pause_ms = rows.saturating_mul(1000) / MAX_REPLICAS_PER_SECOND;
+            self.cluster_due = Some(Timestamp(at.0.saturating_add(pause_ms)));
         }
         let Fact::Boot(mut report) = fact else {
             return self.write(&Recorded { at, fact });
         };
-        if let Some(before) = self.waiting.take() {
-            report.absorb(before);
+        if let Some(earlier) = self.deferred_report.take() {
+            report.merge_undelivered(earlier);
         }
-        let is_due = self.written.is_none_or(|written| at.0 - written.0 >= MIN_INTERVAL_MS);
+        let is_due = self.last_report_at.is_none_or(|last| at.0 - last.0 >= MIN_INTERVAL_MS);
         if !is_due && report.end.is_none() {
-            self.waiting = Some(*report);
+            self.deferred_report = Some(*report);
             return Ok(());
         }
-        self.written = Some(at);
+        self.last_report_at = Some(at);
         self.write(&Recorded { at, fact: Fact::Boot(report) })
     }
 
@@ -104,10 +104,8 @@ impl Recorder {
 }
 
 fn recording_hint() -> String {
-    format!(
-        "Pass a file that was written by `{}`, or by :record in the dashboard.",
-        CommandLine::watch().record(Placeholder::File)
-    )
+    let command = CommandLine::watch().record(Placeholder::File);
+    format!("Pass a file that was written by `{command}`, or by :record in the dashboard.")
 }
 
 /// A recording that was read.
@@ -137,7 +135,7 @@ impl Recording {
 
     /// Reads a recording. An incomplete last line is skipped. `name` is used in errors.
     pub fn read(source: impl Read, name: &str) -> Result<Self, OpError> {
-        let wrong = |line: usize, why: &str| {
+        let invalid_line = |line: usize, why: &str| {
             OpError::usage(format!("cannot replay {name}, line {line}: {why}"))
                 .code(ErrorCode::FileInvalid)
                 .hint(recording_hint())
@@ -153,42 +151,42 @@ impl Recording {
             line.clear();
             number += 1;
             let read = source.by_ref().take(limits::RECORDING_LINE.bytes()).read_until(b'\n', &mut line);
-            if read.map_err(|error| wrong(number, "the read failed").because(&error))? == 0 {
+            if read.map_err(|error| invalid_line(number, "the read failed").because(&error))? == 0 {
                 break;
             }
             let is_whole = line.last() == Some(&b'\n');
             if !is_whole && line.len() == limits::RECORDING_LINE.len() {
                 let why = format!("the line is longer than the limit of {}", limits::RECORDING_LINE);
-                return Err(wrong(number, &why));
+                return Err(invalid_line(number, &why));
             }
             let text = String::from_utf8_lossy(&line);
             if header.is_none() {
-                header = Some(Header::parse(text.trim_end()).map_err(|why| wrong(number, &why))?);
+                header = Some(Header::parse(text.trim_end()).map_err(|why| invalid_line(number, &why))?);
                 continue;
             }
             match Recorded::parse(text.trim_end()) {
                 Ok(Some(fact)) => facts.push(fact),
                 Ok(None) => unknown += 1,
                 Err(_) if !is_whole => is_torn = true,
-                Err(why) => return Err(wrong(number, &why)),
+                Err(why) => return Err(invalid_line(number, &why)),
             }
         }
-        let header = header.ok_or_else(|| wrong(1, "the file is empty"))?;
+        let header = header.ok_or_else(|| invalid_line(1, "the file is empty"))?;
         Ok(Self { header, facts, is_torn, unknown })
     }
 
     /// Returns a note with the number of skipped facts; `None` if none were skipped.
-    pub(crate) fn left_out(&self) -> Option<String> {
+    pub(crate) fn skipped_note(&self) -> Option<String> {
         let facts = text::plural(self.unknown, "entry", "entries");
-        let maker = &self.header.krescue;
+        let release = &self.header.krescue;
         (self.unknown > 0).then(|| {
-            format!("skipped {facts} that this release cannot read. The recording was made by krescue {maker}")
+            format!("skipped {facts} that this release cannot read. The recording was made by krescue {release}")
         })
     }
 
     /// Checks whether the recording starts with a sample of a running cluster rather than with a startup.
     pub(crate) fn is_of_a_cluster(&self) -> bool {
-        let mut facts = self.facts.iter().map(|seen| &seen.fact);
+        let mut facts = self.facts.iter().map(|recorded| &recorded.fact);
         let first = facts.find(|fact| matches!(fact, Fact::Boot(_) | Fact::Cluster(_)));
         matches!(first, Some(Fact::Cluster(_)))
     }

@@ -1,8 +1,7 @@
 //! Reads the records that the dashboard shows, searches and exports. Nothing here logs a record.
 //!
 //! The dashboard shows a *window*: the rows around one record, the *anchor*, which is chosen by offset, time or text.
-//! The *grain* says whether a row is a record or a batch. An export writes a new file in the format of `krescue
-//! export`.
+//! The *grain* says whether a row is a record or a batch. An export writes a file as `krescue export` does.
 
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
@@ -25,19 +24,18 @@ use crate::format::file_name::DirName;
 use crate::format::legacy_message::MessageSet;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::HEADER_LEN;
-use crate::present::records::decode::decoded;
+use crate::present::records::decode::decoded_key_and_value;
 use crate::present::records::{
-    Grain, Payload, RecordData, RecordOutcome, RecordWindow, WindowAnchor, WindowBatch, WindowRow, WindowRowContent,
-    offsets_text,
+    Payload, RecordData, RecordOutcome, RecordWindow, WindowAnchor, WindowBatch, WindowRow, WindowRowContent,
+    WindowRowKind, offsets_text,
 };
 use crate::present::text::{self, plural};
 use crate::settings::record_view_ban;
 use crate::terms::{Offset, Timestamp, limits};
 
-/// The rows on each side of the anchor.
-const ROWS: usize = 150;
+const ROWS_PER_SIDE: usize = 150;
 /// Large records end a window early, after this many bytes.
-const MAX_BYTES: u64 = 16 << 20;
+const MAX_WINDOW_BYTES: u64 = 16 << 20;
 /// The bytes that are kept of each field: of the anchor, which can be opened in full, and of the other rows.
 const FULL_LEN: usize = 64 << 10;
 const PREVIEW_LEN: usize = 512;
@@ -52,6 +50,7 @@ pub(crate) struct PartitionRecords {
 impl PartitionRecords {
     /// Lists the segments. Unless the broker is known to be stopped, they are read at the limited rate.
     pub(crate) fn open(context: &Context, (log_dir, name): (&Path, &str), is_stopped: bool) -> Result<Self, OpError> {
+        // The host's policy can forbid showing records.
         if let Some(why) = record_view_ban() {
             return Err(OpError::refused(why));
         }
@@ -65,12 +64,16 @@ impl PartitionRecords {
         let source = ExportSource::list(&RealStorage, &log_dir.join(name), partition, &checkpoints)
             .map_err(|error| OpError::failed(error.message()))?;
         let rate = (!is_stopped).then_some(context.settings.live_read_rate.value);
-        let limiter = ReadRateLimiter::limited(rate);
-        Ok(Self { source, limiter })
+        Ok(Self { source, limiter: ReadRateLimiter::with_rate(rate) })
     }
 
     /// Reads the rows around `anchor`. Returns `None` if no record matches it.
-    pub(crate) fn window(&self, anchor: &WindowAnchor, grain: Grain, stop: &AtomicBool) -> Option<RecordWindow> {
+    pub(crate) fn window(
+        &self,
+        anchor: &WindowAnchor,
+        grain: WindowRowKind,
+        stop: &AtomicBool,
+    ) -> Option<RecordWindow> {
         let offset = match anchor {
             WindowAnchor::Offset(offset) => *offset,
             WindowAnchor::Time(time) => {
@@ -86,10 +89,11 @@ impl PartitionRecords {
                 })?
             }
         };
+        // Each round starts one segment earlier, until there are enough rows before the anchor.
         let mut segment = self.source.segment_of(offset);
         loop {
             let mut rows = WindowCollector::new(&self.source, offset, grain);
-            self.browse(segment, offset, stop, &mut |base, part| rows.take(base, &part));
+            self.browse(segment, offset, stop, &mut |base, part| rows.add_part(base, &part));
             if segment == 0 || !rows.lacks_earlier() || stop.load(Ordering::Relaxed) {
                 return Some(rows.finish(segment > 0));
             }
@@ -97,14 +101,16 @@ impl PartitionRecords {
         }
     }
 
+    /// Visits each *part* (a batch, a damaged range or a range that a seek skips) around `offset`, from the segment
+    /// with the index `first_segment` on, until `stop` is set.
     fn browse(
         &self,
-        first: usize,
+        first_segment: usize,
         offset: Offset,
         stop: &AtomicBool,
         visit: &mut dyn FnMut(Offset, ExportPart<'_>) -> ControlFlow<()>,
     ) {
-        self.source.browse(&RealStorage, &self.limiter, first, offset, &mut |segment, part| {
+        self.source.browse(&RealStorage, &self.limiter, first_segment, offset, &mut |segment, part| {
             if stop.load(Ordering::Relaxed) {
                 return ControlFlow::Break(());
             }
@@ -112,7 +118,6 @@ impl PartitionRecords {
         });
     }
 
-    /// Returns the offset of the first matching record from `from` on.
     fn find(&self, from: Offset, stop: &AtomicBool, matches: &dyn Fn(&ExportedRecord<'_>) -> bool) -> Option<Offset> {
         let mut found = None;
         let topic = &self.source.partition.topic;
@@ -123,7 +128,7 @@ impl PartitionRecords {
                     found = Some(record.offset);
                 }
             });
-            found.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
+            if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         found
     }
@@ -145,6 +150,7 @@ impl PartitionRecords {
             return Err(OpError::refused(text));
         }
         let partial = files::TempFile::beside(&file).map_err(failed)?;
+        // `false`: keys and values are not always written as Base64.
         let mut sink = FileSink { lines: RecordLines::new(&partial.file, false), skipped: 0 };
         let filter = ExportFilter {
             offsets: from..Offset(i64::MAX),
@@ -171,7 +177,7 @@ impl PartitionRecords {
     }
 }
 
-/// Passes each record of a batch to `visit`, or returns why it cannot be decoded. Kafka's own records are passed as text.
+/// Passes each record of a batch to `visit`, or returns why it cannot be decoded. Kafka's own records become text.
 fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&ExportedRecord<'_>)) -> Result<(), String> {
     let limit = limits::DECOMPRESSED_BATCH.len();
     match *part {
@@ -182,7 +188,7 @@ fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Export
                 return Err(error.to_string());
             }
             for record in Records::new(header, &plain).flatten() {
-                let (key, value) = decoded(topic, header, &record).unzip();
+                let (key, value) = decoded_key_and_value(topic, header, &record).unzip();
                 let value = value.flatten();
                 visit(&ExportedRecord {
                     key: key.as_deref().map(str::as_bytes).or(record.key),
@@ -206,28 +212,31 @@ fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Export
 struct WindowCollector<'a> {
     source: &'a ExportSource,
     anchor: Offset,
-    grain: Grain,
+    grain: WindowRowKind,
     earlier: VecDeque<WindowRow>,
     /// The rows from the anchor on.
     window: RecordWindow,
-    /// The offset after the last row.
-    next: Option<Offset>,
+    next_offset: Option<Offset>,
+    /// The size of the batches from the anchor on.
     bytes: u64,
 }
 
 impl<'a> WindowCollector<'a> {
-    fn new(source: &'a ExportSource, anchor: Offset, grain: Grain) -> Self {
-        Self { source, anchor, grain, earlier: VecDeque::new(), window: RecordWindow::default(), next: None, bytes: 0 }
+    fn new(source: &'a ExportSource, anchor: Offset, grain: WindowRowKind) -> Self {
+        let window = RecordWindow::default();
+        Self { source, anchor, grain, earlier: VecDeque::new(), window, next_offset: None, bytes: 0 }
     }
 
     /// Checks whether the rows before the anchor must come from an earlier segment.
     fn lacks_earlier(&self) -> bool {
-        !self.window.has_earlier && self.earlier.len() < ROWS / 2
+        !self.window.has_earlier && self.earlier.len() < ROWS_PER_SIDE / 2
     }
 
-    fn take(&mut self, segment: Offset, part: &ExportPart<'_>) -> ControlFlow<()> {
+    /// Adds the rows of a `part` of the segment with the base offset `segment`. It breaks once the window is full.
+    fn add_part(&mut self, segment: Offset, part: &ExportPart<'_>) -> ControlFlow<()> {
         match *part {
             ExportPart::Gap => {
+                // The reader has skipped ahead, so the rows so far do not adjoin the next one.
                 self.earlier.clear();
                 self.window.has_earlier = true;
             }
@@ -245,7 +254,8 @@ impl<'a> WindowCollector<'a> {
             }
             ExportPart::Legacy { header, position, bytes } => {
                 let batch = WindowBatch { position, size: bytes.len() as u64, header: None, marker: None };
-                let first = self.next.unwrap_or(segment).min(header.offset);
+                // A legacy header has only the last offset of a compressed set, so the first follows the previous row.
+                let first = self.next_offset.unwrap_or(segment).min(header.offset);
                 self.add_batch(segment, (first, header.offset), batch, part);
             }
         }
@@ -253,38 +263,39 @@ impl<'a> WindowCollector<'a> {
     }
 
     fn add_batch(&mut self, segment: Offset, offsets: (Offset, Offset), batch: WindowBatch, part: &ExportPart<'_>) {
-        if self.bytes > MAX_BYTES && self.window.entries.len() > 1 {
+        if self.bytes > MAX_WINDOW_BYTES && self.window.entries.len() > 1 {
             self.window.has_later = true;
             return;
         }
-        if offsets.1 >= self.anchor {
+        let (first, last) = offsets;
+        if last >= self.anchor {
             self.bytes += batch.size;
         }
         let batch = Arc::new(batch);
         let source = self.source;
-        if self.grain == Grain::Batches {
-            return self.add(segment, offsets, WindowRowContent::Batch(batch));
+        if self.grain == WindowRowKind::Batches {
+            return self.add_row(segment, offsets, WindowRowContent::Batch(batch));
         }
         let decoded = each_record(&source.partition.topic, part, &mut |record| {
             if !self.window.has_later {
-                let content = WindowRowContent::Record(Arc::clone(&batch), Box::new(self.data(record)));
-                self.add(segment, (record.offset, record.offset), content);
+                let content = WindowRowContent::Record(Arc::clone(&batch), Box::new(self.record_data(record)));
+                self.add_row(segment, (record.offset, record.offset), content);
             }
         });
         if let Err(cause) = decoded {
-            let place = offsets_text(offsets.0, Some(offsets.1));
+            let place = offsets_text(first, Some(last));
             let text = format!("The batch of {place} cannot be decoded: {cause}.");
-            self.add(segment, offsets, WindowRowContent::Damage(text));
+            self.add_row(segment, offsets, WindowRowContent::Damage(text));
         }
     }
 
-    fn data(&self, record: &ExportedRecord<'_>) -> RecordData {
+    fn record_data(&self, record: &ExportedRecord<'_>) -> RecordData {
         let is_anchor = record.offset >= self.anchor && self.window.entries.is_empty();
         let limit = if is_anchor { FULL_LEN } else { PREVIEW_LEN };
         let header = |(name, value)| (Payload::new(Some(name), PREVIEW_LEN), Payload::new(value, PREVIEW_LEN));
-        let payload = |shown: Option<&[u8]>, stored: Option<&[u8]>| {
-            let decoded_from = if stored == shown { None } else { stored };
-            Payload::new(shown, limit).of_topic(&self.source.partition.topic).decoded_from(decoded_from)
+        let payload = |decoded_bytes: Option<&[u8]>, stored: Option<&[u8]>| {
+            let decoded_from = if stored == decoded_bytes { None } else { stored };
+            Payload::new(decoded_bytes, limit).in_topic(&self.source.partition.topic).decoded_from(decoded_from)
         };
         RecordData {
             timestamp: record.timestamp,
@@ -296,7 +307,7 @@ impl<'a> WindowCollector<'a> {
     }
 
     fn add_damage(&mut self, segment: Offset, skipped: &Skipped) {
-        let first = skipped.first_offset.or(self.next).unwrap_or(segment);
+        let first = skipped.first_offset.or(self.next_offset).unwrap_or(segment);
         let last = skipped.next_offset.map(|offset| offset.plus(-1));
         let what = match skipped.reason {
             SkipReason::Corrupt => "Corrupt data",
@@ -312,21 +323,20 @@ impl<'a> WindowCollector<'a> {
         let size = skipped.bytes.map_or_default(|bytes| format!(" ({})", text::bytes(bytes)));
         let cause = skipped.cause.as_ref().map_or_default(|cause| format!(": {cause}"));
         let content = WindowRowContent::Damage(format!("{what} {place}{size}{cause}."));
-        self.add(segment, (first, last.unwrap_or(Offset(i64::MAX)).max(first)), content);
+        self.add_row(segment, (first, last.unwrap_or(Offset(i64::MAX)).max(first)), content);
     }
 
-    /// Adds a row before or after the anchor. Each side keeps the `ROWS` nearest rows, and notes whether there are
-    /// more.
-    fn add(&mut self, segment: Offset, (first, last): (Offset, Offset), content: WindowRowContent) {
-        let entry = WindowRow { first, last, segment, content, outcome: None };
-        self.next = last.0.checked_add(1).map(Offset);
-        if last < self.anchor && self.window.entries.is_empty() {
-            if self.earlier.len() == ROWS {
+    /// Adds a row before or after the anchor. Each side keeps its nearest rows, and notes whether there are more.
+    fn add_row(&mut self, segment: Offset, (first_offset, last_offset): (Offset, Offset), content: WindowRowContent) {
+        let entry = WindowRow { first_offset, last_offset, segment, content, outcome: None };
+        self.next_offset = last_offset.0.checked_add(1).map(Offset);
+        if last_offset < self.anchor && self.window.entries.is_empty() {
+            if self.earlier.len() == ROWS_PER_SIDE {
                 self.earlier.pop_front();
                 self.window.has_earlier = true;
             }
             self.earlier.push_back(entry);
-        } else if self.window.entries.len() < ROWS {
+        } else if self.window.entries.len() < ROWS_PER_SIDE {
             self.window.entries.push(entry);
         } else {
             self.window.has_later = true;
@@ -334,11 +344,11 @@ impl<'a> WindowCollector<'a> {
     }
 
     fn finish(self, has_earlier_segment: bool) -> RecordWindow {
-        let at = self.earlier.len();
+        let anchor_index = self.earlier.len();
         let mut entries: Vec<_> = self.earlier.into_iter().chain(self.window.entries).collect();
         mark_outcomes(&mut entries, self.source);
         RecordWindow {
-            at: at.min(entries.len().saturating_sub(1)),
+            anchor_index: anchor_index.min(entries.len().saturating_sub(1)),
             entries,
             has_earlier: self.window.has_earlier || has_earlier_segment,
             has_later: self.window.has_later,
@@ -352,24 +362,27 @@ impl<'a> WindowCollector<'a> {
 fn mark_outcomes(entries: &mut [WindowRow], source: &ExportSource) {
     let mut markers = HashMap::new();
     for entry in entries.iter_mut().rev() {
-        match entry.batch().map(|batch| (batch.marker, batch.producer(), batch.transaction())) {
+        let Some(batch) = entry.batch() else {
             // Damage can hide a marker.
-            None => markers.clear(),
-            Some((Some(outcome), Some(producer), _)) => _ = markers.insert(producer, outcome),
-            Some((.., producer)) => {
-                entry.outcome = producer.and_then(|producer| markers.get(&producer)).copied();
-            }
+            markers.clear();
+            continue;
+        };
+        if let (Some(outcome), Some(producer)) = (batch.marker, batch.producer()) {
+            markers.insert(producer, outcome);
+        } else {
+            entry.outcome = batch.transaction_producer().and_then(|producer| markers.get(&producer)).copied();
         }
     }
-    let producer = |entry: &WindowRow| if entry.outcome.is_none() { entry.batch()?.transaction() } else { None };
-    let mut open = entries.iter().filter(|entry| producer(entry).is_some());
-    let Some(first) = open.next() else { return };
-    let offsets = first.first..open.next_back().unwrap_or(first).last.plus(1);
-    let aborted = source.aborted(&RealStorage, offsets);
+    let open_producer =
+        |entry: &WindowRow| if entry.outcome.is_none() { entry.batch()?.transaction_producer() } else { None };
+    let mut undecided = entries.iter().filter(|entry| open_producer(entry).is_some());
+    let Some(first) = undecided.next() else { return };
+    let offsets = first.first_offset..undecided.next_back().unwrap_or(first).last_offset.plus(1);
+    let aborted = source.aborted_transactions(&RealStorage, offsets);
     for entry in entries {
         if aborted.iter().any(|transaction| {
-            Some(transaction.producer_id.0) == producer(entry)
-                && (transaction.first_offset..=transaction.last_offset).contains(&entry.first)
+            Some(transaction.producer_id.0) == open_producer(entry)
+                && (transaction.first_offset..=transaction.last_offset).contains(&entry.first_offset)
         }) {
             entry.outcome = Some(RecordOutcome::Aborted);
         }

@@ -4,7 +4,7 @@
 //! results come as a `RecoveryPlan`, and the *spec* is the input of that plan.
 
 use crate::engine::{PlanSpec, Reading};
-use crate::host::{Host, HostAccess, has_problems, overflow_dir};
+use crate::host::{Host, HostAccess, has_problems, spill_dir};
 use crate::log::FindingCode;
 use crate::ops::check::version_check;
 use crate::ops::{Context, Exit, OpError};
@@ -30,13 +30,13 @@ pub(crate) fn prepare(
 ) -> Result<(Host, PlanSpec), OpError> {
     let access = if batches == ReadBatches::Always { HostAccess::ALL_FILES } else { HostAccess::FILES };
     let host = Host::find(context, access)?;
-    let mut spec = host.spec(context);
+    let mut spec = host.plan_spec(context);
     spec.reading = match batches {
         ReadBatches::Always => Reading::Everything,
         ReadBatches::IfStopped if host.broker_state.is_down() => Reading::Everything,
         ReadBatches::Never | ReadBatches::IfStopped => Reading::Structure,
     };
-    spec.state_dir = overflow_dir(context);
+    spec.state_dir = spill_dir(context);
     spec.selection = (!partitions.is_empty()).then(|| partitions.iter().cloned().collect());
     Ok((host, spec))
 }
@@ -47,19 +47,19 @@ pub(crate) fn has_problem(log: &PartitionPlan) -> bool {
 }
 
 pub(crate) fn exit(host: &Host, plan: &RecoveryPlan) -> Exit {
-    let of_host = host.findings();
-    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
-    let others = of_host.iter().map(|(_, finding)| finding).chain(of_dirs);
+    let host_findings = host.findings();
+    let dir_findings = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
+    let others = host_findings.iter().map(|(_, finding)| finding).chain(dir_findings);
     if has_problems(others) || plan.partitions().any(has_problem) { Exit::Findings } else { Exit::Ok }
 }
 
 /// Returns the findings of the host and of the log dirs themselves.
 pub(crate) fn host_problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
-    let of_host = host.findings().into_iter();
+    let host_findings = host.findings().into_iter();
     let mut problems: Vec<Problem> =
-        of_host.map(|(dir, finding)| Problem::of_finding(&finding, dir.as_deref())).collect();
+        host_findings.map(|(dir, finding)| Problem::from_finding(&finding, dir.as_deref())).collect();
     for dir in &plan.log_dirs {
-        problems.extend(dir.findings.iter().map(|finding| Problem::of_finding(finding, Some(&dir.path))));
+        problems.extend(dir.findings.iter().map(|finding| Problem::from_finding(finding, Some(&dir.path))));
     }
     problems
 }
@@ -69,12 +69,12 @@ pub(crate) fn problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
     let mut problems = host_problems(host, plan);
     for dir in &plan.log_dirs {
         for log in &dir.partitions {
-            let found = log.findings.iter().map(|finding| Problem::of_finding(finding, Some(&dir.path)));
+            let found = log.findings.iter().map(|finding| Problem::from_finding(finding, Some(&dir.path)));
             let all = found.chain(unexplained_failure(log).map(|problem| problem.dir(&dir.path)));
             problems.extend(all.map(|problem| problem.partition(&log.dir_name)));
         }
     }
-    host.denials(&problems).summarize(&mut problems);
+    host.denials(&problems).replace_with_warnings(&mut problems);
     problems.extend(version_check(host));
     problems
 }

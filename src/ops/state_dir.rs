@@ -13,15 +13,15 @@ use crate::disk::{PrivateDir, VolumeSpace, files};
 use crate::engine::{AUDIT_FILE, release_scan_space};
 use crate::host::SearchResult;
 use crate::host::pod::Pod;
-use crate::settings::{SettingSource, Sourced, is_tmpfs, is_writable, own_variable};
+use crate::settings::{SettingSource, Sourced, can_create_files_in, is_tmpfs, own_env_variable};
 use crate::terms::CommandLine;
 
 /// The free bytes that a plan and its journal need at least.
 const MIN_FREE_BYTES: u64 = 1 << 20;
 
-/// Checks whether the volume of `state_dir` has space for a plan, if need be without the stored scans. The dir need not exist yet.
+/// Checks whether the volume of `state_dir` has space for a plan. It first deletes the saved scans of a full volume.
 ///
-/// A volume that cannot be measured passes, because a failed write is reported anyway.
+/// The dir need not exist yet. A volume that cannot be measured passes, because a failed write is reported anyway.
 fn has_free_space(state_dir: &Path) -> bool {
     release_scan_space(state_dir);
     let absolute = std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.to_owned());
@@ -31,30 +31,31 @@ fn has_free_space(state_dir: &Path) -> bool {
 }
 
 pub(crate) fn is_usable(state_dir: &Path) -> bool {
-    is_writable(state_dir) && has_free_space(state_dir)
+    can_create_files_in(state_dir) && has_free_space(state_dir)
 }
 
-/// Checks whether a change has been recorded in `state_dir`.
 pub(crate) fn has_changes(state_dir: &Path) -> bool {
     state_dir.join(AUDIT_FILE).exists()
 }
 
 /// Refuses a change that the state dir cannot record. The hint is the current command with a state dir that works.
 pub(crate) fn check_state_dir(context: &Context) -> Result<(), OpError> {
-    let Some(error) = fault(context) else {
+    let Some(error) = why_unusable(context) else {
         return Ok(());
     };
-    Err(error.hint(match spare_dir(context) {
-        Some(spare) => format!("This command keeps {}: {}", kept_text(&spare), current_command_with(&spare)),
+    Err(error.hint(match create_spare_dir(context) {
+        Some(spare) => format!("This command keeps {}: {}", contents_text(&spare), current_command_with(&spare)),
         None => "Choose a state dir on another volume with --state-dir DIR.".to_owned(),
     }))
 }
 
 /// Returns why the state dir cannot be used, without a hint.
-fn fault(context: &Context) -> Option<OpError> {
+fn why_unusable(context: &Context) -> Option<OpError> {
     let message = match context.state_dir().map(|dir| &dir.value) {
         Err(error) => return Some(OpError { hints: Vec::new(), ..error }),
-        Ok(dir) if !is_writable(dir) => format!("user {} cannot write to the state dir {}", geteuid(), dir.display()),
+        Ok(dir) if !can_create_files_in(dir) => {
+            format!("user {} cannot write to the state dir {}", geteuid(), dir.display())
+        }
         Ok(dir) if !has_free_space(dir) => {
             format!("the state dir {} is on a full volume, so the plan and its journal cannot be stored", dir.display())
         }
@@ -65,9 +66,9 @@ fn fault(context: &Context) -> Option<OpError> {
 
 /// Returns `context` with another state dir, if its own is unusable. The text names what is kept there, and where.
 pub(crate) fn with_spare_dir(context: &Context) -> Option<(Context, String)> {
-    let spare = fault(context).and_then(|_| spare_dir(context))?;
+    let spare = why_unusable(context).and_then(|_| create_spare_dir(context))?;
     let mut context = context.clone();
-    let text = kept_text(&spare);
+    let text = contents_text(&spare);
     // The dir is marked as given by `--state-dir`, so that the commands that krescue prints include that option.
     context.settings.state_dir = Some(Sourced::new(spare, SettingSource::Flag { name: "--state-dir" }));
     Some((context, text))
@@ -81,30 +82,26 @@ fn is_default(context: &Context) -> bool {
     })
 }
 
-fn kept_text(dir: &Path) -> String {
+fn contents_text(dir: &Path) -> String {
     format!("the undo and the audit log in {}{}", dir.display(), if is_tmpfs(dir) { " until a reboot" } else { "" })
 }
 
 /// Creates and returns a usable state dir, on a disk if there is one. A demo, or a host whose policy fixes the state
 /// dir, gets none.
-fn spare_dir(context: &Context) -> Option<PathBuf> {
-    if context.whose == DataOrigin::Demo || context.settings.policy.state_dir.is_some() {
+fn create_spare_dir(context: &Context) -> Option<PathBuf> {
+    if context.data_origin == DataOrigin::Demo || context.settings.policy.state_dir.is_some() {
         return None;
     }
-    let in_home =
-        own_variable("HOME").map(|home| Path::new(&home).join(".local/state/krescue")).filter(|dir| dir.is_absolute());
+    let in_home = own_env_variable("HOME").map(|home| Path::new(&home).join(".local/state/krescue"));
+    // After sudo, HOME may be that of another user.
+    let owner = |dir: &Path| Some(dir.ancestors().find_map(|ancestor| ancestor.metadata().ok())?.uid());
+    let in_home = in_home.filter(|dir| dir.is_absolute() && owner(dir) == Some(geteuid().as_raw()));
     let shared =
         ["/var/tmp", "/tmp", "/run", "/dev/shm"].map(|parent| Path::new(parent).join(format!("krescue-{}", geteuid())));
     // The dir is created now, because another user could take its name before the printed command runs.
     let claim = |dir: &Path| files::create_dir_all(dir, 0o700).is_ok() && PrivateDir::open(dir).is_ok();
-    // After sudo, HOME may be that of another user.
-    let in_home = in_home.filter(|dir| {
-        dir.ancestors()
-            .find_map(|ancestor| ancestor.metadata().ok())
-            .is_some_and(|metadata| metadata.uid() == geteuid().as_raw())
-    });
-    let mut all = Pod::of_session().map(Pod::temporary_state_dir).into_iter().chain(in_home).chain(shared);
-    all.find(|dir| is_usable(dir) && claim(dir))
+    let mut candidates = Pod::current().map(Pod::temporary_state_dir).into_iter().chain(in_home).chain(shared);
+    candidates.find(|dir| is_usable(dir) && claim(dir))
 }
 
 /// Returns this process's command line with `state_dir`. It leaves out `--yes HASH`, because that plan is not stored
@@ -126,16 +123,13 @@ fn current_command_with(state_dir: &Path) -> String {
 /// Once the temporary one has recorded a change, it stays the default, so that its backups are still found.
 pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
     static CHOSEN: OnceLock<PathBuf> = OnceLock::new();
-    let pod = Pod::of_session()?;
+    let pod = Pod::current()?;
     if !is_default(context) {
         return None;
     }
     let choose = || {
-        let brokers = SearchResult::to_check(context)
-            .unwrap_or_default()
-            .candidates
-            .into_iter()
-            .map(|candidate| candidate.broker);
+        let candidates = SearchResult::find_leniently(context).unwrap_or_default().candidates;
+        let brokers = candidates.into_iter().map(|candidate| candidate.broker);
         let dirs = brokers
             .flat_map(|broker| broker.log_dirs.value.into_iter().chain(broker.metadata_log_dir.map(|dir| dir.value)));
         let temporary = pod.temporary_state_dir();
@@ -144,8 +138,6 @@ pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
             _ => temporary,
         }
     };
-    Some(Sourced::new(
-        CHOSEN.get_or_init(choose).clone(),
-        SettingSource::Detected { how: "the pod's volumes".to_owned() },
-    ))
+    let source = SettingSource::Detected { how: "the pod's volumes".to_owned() };
+    Some(Sourced::new(CHOSEN.get_or_init(choose).clone(), source))
 }

@@ -16,11 +16,11 @@ use std::time::Duration;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::engine::{
     DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, SkippedSegment, SkippedStore, VerifiedLog,
-    VerifyStore, is_wrong_index, plan_indexes, start_plan, verify_stamp,
+    VerifyStore, is_wrong_index, plan_index_rebuild, start_plan, verify_stamp,
 };
 use crate::format::file_name::DirName;
 use crate::host::startup::metadata_log_facts;
-use crate::host::{Host, WhileRunning, broken_dir, has_problems, overflow_dir};
+use crate::host::{Host, MetadataLogAccess, dir_and_error, has_problems, spill_dir};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::next_step::drop_covered_advice;
 use crate::ops::offline::location_options;
@@ -30,40 +30,38 @@ use crate::plan::{PartitionPlan, RecoveryPlan, WrongIndex};
 use crate::present::findings::summary;
 use crate::present::status::segment_bytes;
 use crate::present::text::{bytes, plural};
-use crate::settings::is_writable;
+use crate::settings::can_create_files_in;
 use crate::terms::{CommandLine, Order, TopicPartition};
 
 /// How often the caller is given the progress.
-const TICK: Duration = Duration::from_millis(50);
+const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A log dir and the name of a partition dir in it.
-type Key = (PathBuf, String);
+type PartitionKey = (PathBuf, String);
 
-/// A verification in progress.
 pub(crate) struct Verification<'a> {
     context: &'a Context,
     host: &'a Host,
     /// Saves each partition's result for `--resume`. `None` without a writable state dir.
     store: Option<VerifyStore>,
     /// The partitions to read, with their files as they were before reading.
-    pending: HashMap<Key, &'a PartitionPlan>,
+    pending: HashMap<PartitionKey, &'a PartitionPlan>,
     /// The only flushed segments that are read, if the verification is of those that a recovery has skipped.
     skipped: Option<Vec<SkippedSegment>>,
     result: VerifyResult,
 }
 
-/// What a verification found.
 #[derive(Debug, Default)]
 pub(crate) struct VerifyResult {
     /// The verified partitions, ordered by log dir and name.
     pub(crate) logs: Vec<VerifiedLog>,
     /// The log dirs that cannot be read, each with the reason.
     pub(crate) unread_dirs: Vec<(PathBuf, Finding)>,
-    selected: u64,
+    selected_count: u64,
     /// How many results come from an earlier run.
-    reused: u64,
+    reused_count: u64,
     /// How many deleted or stray partitions were left out. `status` and `scan` count them.
-    unserved: u64,
+    unserved_count: u64,
     /// Why the metadata log was not checked.
     metadata_note: Option<String>,
     /// Whether the run was stopped before its end.
@@ -91,7 +89,7 @@ impl<'a> Verification<'a> {
         // The metadata log may be in metadata.log.dir, which `listing` does not cover.
         let mut in_log_dirs = selected.to_vec();
         in_log_dirs.retain(|partition| metadata.is_none() || !is_metadata_log(partition));
-        host.check_selection(&in_log_dirs, listing)?;
+        host.check_selected_in_plan(&in_log_dirs, listing)?;
         let store = open_store(context, host, resume)?;
         let mut logs = Vec::new();
         let mut pending = HashMap::new();
@@ -104,17 +102,17 @@ impl<'a> Verification<'a> {
                 pending.insert((dir, log.dir_name.clone()), log);
             }
         }
-        let reused = logs.len() as u64;
+        let reused_count = logs.len() as u64;
         logs.extend(metadata);
         let unserved = listing.partitions().filter(|log| {
             selected.is_empty() && matches!(DirName::parse(&log.dir_name), DirName::Delete(_) | DirName::Stray(_))
         });
         let result = VerifyResult {
-            unserved: unserved.count() as u64,
-            selected: (logs.len() + pending.len()) as u64,
+            unserved_count: unserved.count() as u64,
+            selected_count: (logs.len() + pending.len()) as u64,
             unread_dirs: unread_dirs(host, listing),
             logs,
-            reused,
+            reused_count,
             metadata_note,
             is_stopped: false,
         };
@@ -122,13 +120,13 @@ impl<'a> Verification<'a> {
     }
 
     /// Prepares the verification of the segments that a recovery has skipped. Each run continues with what is left.
-    pub(crate) fn of_skipped(context: &'a Context, host: &'a Host, listing: &'a RecoveryPlan) -> Self {
+    pub(crate) fn prepare_skipped(context: &'a Context, host: &'a Host, listing: &'a RecoveryPlan) -> Self {
         let skipped = unchecked_segments(context, &host.log_dirs);
         let keys: BTreeSet<_> = skipped.iter().map(|segment| (&segment.log_dir, &segment.dir_name)).collect();
         let logs = selected_logs(listing, &[]).into_iter().filter(|(dir, log)| keys.contains(&(dir, &log.dir_name)));
         let pending: HashMap<_, _> = logs.map(|(dir, log)| ((dir, log.dir_name.clone()), log)).collect();
         let unread_dirs = unread_dirs(host, listing);
-        let result = VerifyResult { unread_dirs, selected: pending.len() as u64, ..VerifyResult::default() };
+        let result = VerifyResult { unread_dirs, selected_count: pending.len() as u64, ..VerifyResult::default() };
         Self { context, host, store: None, pending, skipped: Some(skipped), result }
     }
 
@@ -138,19 +136,18 @@ impl<'a> Verification<'a> {
         on_tick: impl FnMut(&PlanHandle) -> Result<(), OpError>,
     ) -> Result<VerifyResult, OpError> {
         if !self.pending.is_empty() {
-            let mut spec = self.host.spec(self.context);
+            let mut spec = self.host.plan_spec(self.context);
             spec.reading = Reading::Everything;
             spec.verify = true;
-            spec.state_dir = overflow_dir(self.context);
-            let names = self.pending.values();
-            spec.selection = Some(names.filter_map(|log| log.topic_partition.clone()).collect());
+            spec.state_dir = spill_dir(self.context);
+            spec.selection = Some(self.pending.values().filter_map(|log| log.topic_partition.clone()).collect());
             if let Some(skipped) = &self.skipped {
                 spec.verify_only(skipped);
             }
             let handle = self.host.start_check(self.context, spec)?;
-            self.follow(&handle, on_tick)?;
+            self.save_results_until_done(&handle, on_tick)?;
             match handle.join() {
-                Ok(made) => self.add_results(&made.plan),
+                Ok(draft) => self.add_results(&draft.plan),
                 Err(EngineError::Cancelled) => self.result.is_stopped = true,
                 Err(error) => return Err(error.into()),
             }
@@ -162,15 +159,16 @@ impl<'a> Verification<'a> {
         Ok(self.result)
     }
 
-    /// Saves the result of each partition as soon as it has been read, so that a stopped run can be resumed.
-    fn follow(
+    /// Saves the result of each partition as soon as it has been read, so that a stopped run can be resumed. A
+    /// partition is finished when it is `Planned`, or `Left` unchanged by the plan.
+    fn save_results_until_done(
         &mut self,
         handle: &PlanHandle,
         mut on_tick: impl FnMut(&PlanHandle) -> Result<(), OpError>,
     ) -> Result<(), OpError> {
-        let mut findings: HashMap<Key, Vec<Finding>> = HashMap::new();
+        let mut findings: HashMap<PartitionKey, Vec<Finding>> = HashMap::new();
         loop {
-            match handle.events().recv_timeout(TICK) {
+            match handle.events().recv_timeout(TICK_INTERVAL) {
                 Ok(JobEvent::Finding { log_dir, dir_name: Some(dir_name), finding }) => {
                     findings.entry((log_dir, dir_name)).or_default().push(finding);
                 }
@@ -209,50 +207,47 @@ impl<'a> Verification<'a> {
 }
 
 impl VerifyResult {
-    fn with_problems(&self) -> u64 {
+    fn count_with_problems(&self) -> u64 {
         self.logs.iter().filter(|log| has_problems(&log.findings)).count() as u64
     }
 
     pub(crate) fn exit(&self) -> Exit {
-        let problems = self.with_problems() + self.unread_dirs.len() as u64;
-        match (self.is_stopped, problems) {
-            (true, _) => Exit::Stopped,
-            (false, 0) => Exit::Ok,
-            (false, _) => Exit::Findings,
+        if self.is_stopped {
+            return Exit::Stopped;
         }
+        if self.count_with_problems() == 0 && self.unread_dirs.is_empty() { Exit::Ok } else { Exit::Findings }
     }
 
-    /// Returns the answer as a sentence.
     pub(crate) fn headline(&self) -> String {
         if self.is_stopped {
-            let all = plural(self.selected, "partition", "partitions");
-            return format!("The verification of {all} was stopped before it finished.");
+            let partitions = plural(self.selected_count, "partition", "partitions");
+            return format!("The verification of {partitions} was stopped before it finished.");
         }
-        if self.selected == 0 && self.unread_dirs.is_empty() {
+        if self.selected_count == 0 && self.unread_dirs.is_empty() {
             return "There is nothing to verify.".to_owned();
         }
         let bytes = self.logs.iter().map(|log| log.bytes).sum();
-        let problems = self.with_problems();
-        let read = self.logs.len() as u64;
+        let problems = self.count_with_problems();
+        let verified_count = self.logs.len() as u64;
         let dirs = plural(self.unread_dirs.len() as u64, "log dir", "log dirs");
         match (self.unread_dirs.len(), problems) {
-            (0, _) => summary(problems, read, bytes),
+            (0, _) => summary(problems, verified_count, bytes),
             (_, 0) => format!(
                 "krescue cannot read {dirs}. It verified {} in the others.",
-                plural(read, "partition", "partitions")
+                plural(verified_count, "partition", "partitions")
             ),
-            _ => format!("krescue cannot read {dirs}. {}", summary(problems, read, bytes)),
+            _ => format!("krescue cannot read {dirs}. {}", summary(problems, verified_count, bytes)),
         }
     }
 
     /// Returns a sentence for each part that this run did not read.
     pub(crate) fn notes(&self) -> Vec<String> {
-        let reused = (self.reused > 0).then(|| {
-            let partitions = plural(self.reused, "unchanged partition", "unchanged partitions");
+        let reused = (self.reused_count > 0).then(|| {
+            let partitions = plural(self.reused_count, "unchanged partition", "unchanged partitions");
             format!("The earlier result was reused for {partitions}.")
         });
-        let unserved = (self.unserved > 0).then(|| {
-            let partitions = plural(self.unserved, "deleted or stray partition", "deleted or stray partitions");
+        let unserved = (self.unserved_count > 0).then(|| {
+            let partitions = plural(self.unserved_count, "deleted or stray partition", "deleted or stray partitions");
             format!("Skipped {partitions}, which Kafka does not serve.")
         });
         reused.into_iter().chain(unserved).chain(self.metadata_note.clone()).collect()
@@ -260,9 +255,10 @@ impl VerifyResult {
 
     /// Returns the findings of all log dirs and partitions.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        let dirs = self.unread_dirs.iter().map(|(dir, finding)| Problem::of_finding(finding, Some(dir)));
+        let dirs = self.unread_dirs.iter().map(|(dir, finding)| Problem::from_finding(finding, Some(dir)));
         let logs = self.findings();
-        let logs = logs.map(|(log, finding)| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name));
+        let logs =
+            logs.map(|(log, finding)| Problem::from_finding(finding, Some(&log.log_dir)).partition(&log.dir_name));
         dirs.chain(logs).collect()
     }
 
@@ -277,12 +273,12 @@ impl VerifyResult {
     }
 
     /// Counts the problems that rebuilding the indexes does not repair.
-    pub(crate) fn unrepairable(&self) -> usize {
+    pub(crate) fn count_unrepairable(&self) -> usize {
         self.findings().filter(|(_, finding)| is_damage(finding)).count()
     }
 
     /// Returns the partitions that have a problem which rebuilding the indexes does not repair.
-    pub(crate) fn damaged(&self) -> impl Iterator<Item = TopicPartition> {
+    pub(crate) fn damaged_partitions(&self) -> impl Iterator<Item = TopicPartition> {
         let logs = self.logs.iter().filter(|log| log.findings.iter().any(is_damage));
         logs.filter_map(|log| DirName::parse(&log.dir_name).partition().cloned())
     }
@@ -296,22 +292,21 @@ fn is_damage(finding: &Finding) -> bool {
     finding.severity > Severity::Routine && !is_wrong_index(finding)
 }
 
-/// Plans to rebuild the `wrong` indexes from the batches.
 pub(crate) fn plan_index_repair(
     context: &Context,
     host: &Host,
     wrong: &BTreeSet<WrongIndex>,
 ) -> Result<DraftPlan, OpError> {
-    let mut spec = host.spec(context);
-    spec.quarantine = context.quarantine(&host.log_dirs)?;
-    spec.state_dir = overflow_dir(context);
-    Ok(plan_indexes(&spec, wrong)?)
+    let mut spec = host.plan_spec(context);
+    spec.quarantine = context.quarantine_dir(&host.log_dirs)?;
+    spec.state_dir = spill_dir(context);
+    Ok(plan_index_rebuild(&spec, wrong)?)
 }
 
 /// Returns the log dirs whose partitions are unknown, each with the reason.
 fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
-    let broken = host.broken.iter().map(|error| {
-        let (dir, error) = broken_dir(error);
+    let broken = host.log_dir_errors.iter().map(|error| {
+        let (dir, error) = dir_and_error(error);
         (dir.unwrap_or_default(), Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error))
     });
     let empty = listing.log_dirs.iter().filter(|dir| dir.partitions.is_empty());
@@ -324,8 +319,8 @@ fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
 }
 
 fn open_store(context: &Context, host: &Host, resume: bool) -> Result<Option<VerifyStore>, OpError> {
-    let may_write = context.forbidden().is_none();
-    match context.state_path().filter(|dir| may_write && is_writable(dir)) {
+    let may_write = context.read_only_reason().is_none();
+    match context.state_path().filter(|dir| may_write && can_create_files_in(dir)) {
         Some(dir) => Ok(Some(VerifyStore::open(dir, &host.log_dirs, resume)?)),
         None if resume => Err(OpError::refused("cannot resume, because there is no writable state dir")
             .code(ErrorCode::StateDirUnusable)
@@ -361,7 +356,6 @@ fn verified_log(log_dir: &Path, log: &PartitionPlan, findings: Vec<Finding>) -> 
     }
 }
 
-/// What `verify` knows about the metadata log.
 enum MetadataResult {
     /// The node has no metadata log and needs none.
     NotApplicable,
@@ -370,14 +364,14 @@ enum MetadataResult {
     Checked(VerifiedLog),
 }
 
-fn is_metadata_log(partition: &TopicPartition) -> bool {
+pub(super) fn is_metadata_log(partition: &TopicPartition) -> bool {
     DirName::parse(&partition.to_string()).is_cluster_metadata()
 }
 
-/// Checks the metadata log. `--resume` never skips it, because it was already read with the host.
+/// Checks the metadata log. `--resume` never skips it, because opening the `Host` has read it anyway.
 fn verify_metadata_log(host: &Host) -> MetadataResult {
-    let facts = host.startup();
-    let metadata = metadata_log_facts(host, &facts, WhileRunning::Read);
+    let facts = host.startup_facts();
+    let metadata = metadata_log_facts(host, &facts, MetadataLogAccess::Read);
     let problems = metadata_log_problems(&facts, &metadata).into_iter();
     let findings: Vec<Finding> = problems.map(|problem| problem.finding).collect();
     let Some(log_dir) = facts.config.metadata_dir.clone() else {
@@ -419,18 +413,16 @@ pub(crate) fn diagnose_unchecked(host: &Host) -> Option<Diagnosis> {
         format!("A recovery has skipped {} of batches, which are not checked for damage yet.", bytes(unchecked));
     let command = CommandLine::verify().skipped().with(&location_options(host.context()));
     let step = format!("Check them once the broker is in sync: {command}");
-    Some(
-        Diagnosis::new(Diagnosis::UNCHECKED_BYTES, Harm::Note, reason, step)
-            .on_screen(None, "type :verify skipped to check them."),
-    )
+    let diagnosis = Diagnosis::new(Diagnosis::UNCHECKED_BYTES, Harm::Note, reason, step);
+    Some(diagnosis.with_dashboard_step(None, "type :verify skipped to check them."))
 }
 
-/// Checks `segments`, and records their damage. Returns `None` if that has failed, or once `stop` is set.
+/// Checks `segments`, and records their damage in the state dir. Returns `None` on a failure, or once `stop` is set.
 pub(crate) fn check_segments(host: &Host, segments: &[SkippedSegment], stop: &AtomicBool) -> Option<RecoveryPlan> {
-    let mut spec = host.spec(host.context());
+    let mut spec = host.plan_spec(host.context());
     spec.verify_only(segments);
     let handle = start_plan(spec).ok()?;
-    while !matches!(handle.events().recv_timeout(TICK), Err(RecvTimeoutError::Disconnected)) {
+    while !matches!(handle.events().recv_timeout(TICK_INTERVAL), Err(RecvTimeoutError::Disconnected)) {
         if stop.load(Ordering::Relaxed) {
             handle.cancel();
         }

@@ -45,11 +45,11 @@ impl BackupHeadroom {
     }
 }
 
-/// What a job and its backup need under one limit, and what that limit leaves.
+/// The bytes that a job and its backup need under one limit, and the bytes that this limit leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BackupFit {
     pub(crate) needed: u64,
-    pub(crate) room: BackupHeadroom,
+    pub(crate) headroom: BackupHeadroom,
 }
 
 /// Whether and how an applied plan can be reversed.
@@ -62,7 +62,7 @@ pub(crate) enum WayBack<'a> {
     /// The backup exceeds a limit of this quarantine.
     NoRoom(&'a Path, BackupFit),
     /// The plan is an undo, which is never undone.
-    OfUndo,
+    IsUndo,
     /// The plan is an evacuation, which only reads its source.
     SourceStays,
     /// The plan moves partitions and deletes nothing of value, so another move reverses it.
@@ -72,27 +72,28 @@ pub(crate) enum WayBack<'a> {
 }
 
 impl RecoveryPlan {
-    /// Decides whether the plan can be undone. `evidence` needs the quarantine's volume, and each other limit that may apply.
-    pub(crate) fn way_back(&self, evidence: &[BackupFit]) -> WayBack<'_> {
+    /// Decides whether the plan can be undone. `fits` should cover the quarantine's volume and each other limit.
+    pub(crate) fn way_back(&self, fits: &[BackupFit]) -> WayBack<'_> {
         if self.undoes.is_some() {
-            return WayBack::OfUndo;
+            return WayBack::IsUndo;
         }
         if self.evacuation().is_some() {
             return WayBack::SourceStays;
         }
+        // `deletes_kept_data` means that the plan also deletes data that only a backup could bring back.
         if self.has_move() && !self.deletes_kept_data() {
             return WayBack::MoveBack;
         }
         let Some(dir) = &self.quarantine else {
             return WayBack::None;
         };
-        if let Some(exceeded) = evidence.iter().find(|fit| fit.needed > fit.room.bytes) {
+        if let Some(exceeded) = fits.iter().find(|fit| fit.needed > fit.headroom.bytes) {
             return WayBack::NoRoom(dir, *exceeded);
         }
         let mut unchecked: Vec<_> =
-            evidence.iter().filter(|fit| !fit.room.is_measured).map(|fit| fit.room.limit).collect();
+            fits.iter().filter(|fit| !fit.headroom.is_measured).map(|fit| fit.headroom.limit).collect();
         unchecked.dedup();
-        if evidence.iter().all(|fit| fit.room.limit != SpaceLimit::Volume) {
+        if fits.iter().all(|fit| fit.headroom.limit != SpaceLimit::Volume) {
             unchecked.push(SpaceLimit::Volume);
         }
         if unchecked.is_empty() { WayBack::Kept(dir) } else { WayBack::Unchecked(dir, unchecked) }
@@ -100,9 +101,10 @@ impl RecoveryPlan {
 
     /// Returns the quarantine to which a job writes the backup. Only [`Self::way_back`] knows whether it fits.
     pub(crate) fn backup_dir(&self) -> Option<&Path> {
+        // No limits are passed, because they do not change the directory.
         match self.way_back(&[]) {
             WayBack::Kept(dir) | WayBack::Unchecked(dir, _) | WayBack::NoRoom(dir, _) => Some(dir),
-            WayBack::OfUndo | WayBack::SourceStays | WayBack::MoveBack | WayBack::None => None,
+            WayBack::IsUndo | WayBack::SourceStays | WayBack::MoveBack | WayBack::None => None,
         }
     }
 

@@ -13,7 +13,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::budget::VolumeBudget;
 use super::share_of;
@@ -46,7 +46,7 @@ pub(crate) struct DirLoad {
 
 impl DirLoad {
     /// Returns the load of a log dir on this host, without movable partitions. A dir that is not online has none.
-    pub(crate) fn of(row: &VolumeRow) -> Option<Self> {
+    pub(crate) fn of_online_dir(row: &VolumeRow) -> Option<Self> {
         (row.state == LogDirState::Online).then(|| Self {
             dir: row.facts.dir.clone(),
             volume: row.facts.volume.clone(),
@@ -104,6 +104,7 @@ impl Balance {
         let mut sources = Vec::new();
         let mut targets = Vec::new();
         let mut items = Vec::new();
+        // The search knows only indexes. These lists lead from an item or a target back to its dir.
         let mut origins = Vec::new();
         let mut target_dirs = Vec::new();
         for (index, (dir, load)) in dirs.iter().zip(loads).enumerate() {
@@ -112,7 +113,7 @@ impl Balance {
             if dir.bytes <= dir.share {
                 let on_volume = loads.iter().filter(|other| other.shares_volume_with(load)).count() as u64;
                 let room = load.room.map(|room| room / on_volume);
-                targets.push(Side::new(gap, slack, room.unwrap_or(u64::MAX)));
+                targets.push(DirGap::new(gap, slack, room.unwrap_or(u64::MAX)));
                 target_dirs.push(index);
                 continue;
             }
@@ -120,7 +121,7 @@ impl Balance {
                 items.push(MovablePartition { source: sources.len(), bytes: *bytes });
                 origins.push((index, partition, *bytes));
             }
-            sources.push(Side::new(gap, slack, u64::MAX));
+            sources.push(DirGap::new(gap, slack, u64::MAX));
         }
         let mut moves = Vec::new();
         for (item, target) in fewest_moves(&sources, &targets, &items) {
@@ -130,19 +131,15 @@ impl Balance {
             if let Ok([from, to]) = dirs.get_disjoint_mut([from, to]) {
                 from.bytes_after = from.bytes_after.saturating_sub(bytes);
                 to.bytes_after = to.bytes_after.saturating_add(bytes);
-                moves.push(PlannedMove {
-                    partition: partition.clone(),
-                    from: from.dir.clone(),
-                    to: to.dir.clone(),
-                    bytes,
-                });
+                let partition = partition.clone();
+                moves.push(PlannedMove { partition, from: from.dir.clone(), to: to.dir.clone(), bytes });
             }
         }
         Self { dirs, moves, tolerance }
     }
 
     /// Checks whether every dir is within the tolerance after the moves.
-    pub(crate) fn ends_even(&self) -> bool {
+    pub(crate) fn is_even_after_moves(&self) -> bool {
         self.dirs.iter().all(|dir| dir.bytes_after.abs_diff(dir.share) <= slack(dir.share, self.tolerance))
     }
 
@@ -151,19 +148,15 @@ impl Balance {
     }
 }
 
-/// Checks whether a balance is worth suggesting.
+/// Checks whether a balance is worth suggesting: a dir exceeds its share, and by at least 5% of its space.
 pub(crate) fn is_uneven(report: &VolumeReport) -> bool {
-    report.rows.iter().any(|row| exceeds_share(report, &row.facts.dir))
-}
-
-/// Checks whether `dir` exceeds its share, and by at least 5% of its space.
-fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
-    let loads: Vec<DirLoad> = report.rows.iter().filter_map(DirLoad::of).collect();
-    report.is_whole()
-        && shares(&loads).iter().filter(|share| share.dir == dir).any(|share| {
-            let space = share.free.unwrap_or(0).saturating_add(share.bytes);
-            share.bytes.saturating_sub(share.share) > slack(share.share, DEFAULT_TOLERANCE).max(space / 20)
-        })
+    let loads: Vec<DirLoad> = report.rows.iter().filter_map(DirLoad::of_online_dir).collect();
+    let exceeds_share = |dir: &DirBalance| {
+        let space = dir.free.unwrap_or(0).saturating_add(dir.bytes);
+        dir.bytes.saturating_sub(dir.share) > slack(dir.share, DEFAULT_TOLERANCE).max(space / 20)
+    };
+    // `is_whole` means that every dir was measured completely.
+    report.is_whole() && shares(&loads).iter().any(exceeds_share)
 }
 
 /// Splits all partition bytes among the dirs, in proportion to their space. The shares are equal if the free space of
@@ -178,7 +171,7 @@ fn shares(loads: &[DirLoad]) -> Vec<DirBalance> {
         Some((free / count, free.saturating_add(used) / count))
     };
     let spaces: Vec<Option<(u64, u64)>> = loads.iter().map(space).collect();
-    let weights: Option<Vec<u64>> = spaces.iter().map(|space| space.map(|sizes| sizes.1.max(1))).collect();
+    let weights: Option<Vec<u64>> = spaces.iter().map(|space| space.map(|(_, whole)| whole.max(1))).collect();
     let weights = weights.unwrap_or_else(|| vec![1; loads.len()]);
     let all_weights = weights.iter().fold(0, |sum: u64, weight| sum.saturating_add(*weight));
     let all_bytes = loads.iter().map(|load| load.bytes).sum();
@@ -193,13 +186,14 @@ fn shares(loads: &[DirLoad]) -> Vec<DirBalance> {
     .collect()
 }
 
+/// Returns the bytes by which a dir may differ from its `share`.
 fn slack(share: u64, tolerance: u8) -> u64 {
     share_of(share, tolerance.into(), 100)
 }
 
-/// A log dir that only gives bytes, or only takes them.
+/// How far a log dir is from its share during a search. The dir only gives bytes, or only takes them.
 #[derive(Debug, Clone, Copy)]
-struct Side {
+struct DirGap {
     /// The bytes by which it differed from its share at first.
     gap: u64,
     /// The bytes by which it may differ in the end.
@@ -209,7 +203,7 @@ struct Side {
     moved: u64,
 }
 
-impl Side {
+impl DirGap {
     fn new(gap: u64, slack: u64, room: u64) -> Self {
         Self { gap, slack, room, moved: 0 }
     }
@@ -233,7 +227,6 @@ impl Side {
 
 #[derive(Debug, Clone, Copy)]
 struct MovablePartition {
-    /// The index of its source.
     source: usize,
     bytes: u64,
 }
@@ -243,32 +236,32 @@ type Move = (usize, usize);
 
 /// The state of all log dirs during a search.
 #[derive(Debug, Clone)]
-struct Sides {
-    sources: Vec<Side>,
-    targets: Vec<Side>,
+struct DirGaps {
+    sources: Vec<DirGap>,
+    targets: Vec<DirGap>,
 }
 
-impl Sides {
-    fn pair(&mut self, source: usize, target: usize) -> impl Iterator<Item = &mut Side> {
+impl DirGaps {
+    fn pair(&mut self, source: usize, target: usize) -> impl Iterator<Item = &mut DirGap> {
         let source = self.sources.get_mut(source);
         source.into_iter().chain(self.targets.get_mut(target))
     }
 
     /// Returns a lower bound of the bytes that must still be moved.
-    fn missing(&self) -> u64 {
-        let sum = |sides: &[Side]| sides.iter().map(|side| side.excess(0)).sum::<u64>();
+    fn bytes_to_move(&self) -> u64 {
+        let sum = |dirs: &[DirGap]| dirs.iter().map(|dir| dir.excess(0)).sum::<u64>();
         sum(&self.sources).max(sum(&self.targets))
     }
 }
 
 /// Returns the moves, or the most useful ones if the tolerance cannot be reached.
-fn fewest_moves(sources: &[Side], targets: &[Side], items: &[MovablePartition]) -> Vec<Move> {
-    let start = Sides { sources: sources.to_vec(), targets: targets.to_vec() };
+fn fewest_moves(sources: &[DirGap], targets: &[DirGap], items: &[MovablePartition]) -> Vec<Move> {
+    let start = DirGaps { sources: sources.to_vec(), targets: targets.to_vec() };
     let mut end = start.clone();
-    let mut moves = greedy(&mut end, items);
-    let is_even = end.missing() == 0;
+    let mut moves = greedy_moves(&mut end, items);
+    let is_even = end.bytes_to_move() == 0;
     let max_moves = if is_even { moves.len().saturating_sub(1) } else { items.len() };
-    if let Some(shorter) = Exhaustive::new(start, items).run(max_moves.min(MAX_DEPTH)) {
+    if let Some(shorter) = ExhaustiveSearch::new(start, items).run(max_moves.min(MAX_DEPTH)) {
         return shorter;
     }
     // The last moves are the smallest. Those that together fit into the tolerance are not worth their risk.
@@ -284,35 +277,37 @@ fn fewest_moves(sources: &[Side], targets: &[Side], items: &[MovablePartition]) 
 }
 
 /// Makes the move that helps most, until none helps.
-fn greedy(sides: &mut Sides, items: &[MovablePartition]) -> Vec<Move> {
-    let mut left = vec![BTreeSet::new(); sides.sources.len()];
+fn greedy_moves(dirs: &mut DirGaps, items: &[MovablePartition]) -> Vec<Move> {
+    // For each source, the size and the index of each item that has not moved yet.
+    let mut unmoved = vec![BTreeSet::new(); dirs.sources.len()];
     for (index, item) in items.iter().enumerate() {
-        if let Some(of_source) = left.get_mut(item.source) {
+        if let Some(of_source) = unmoved.get_mut(item.source) {
             of_source.insert((item.bytes, index));
         }
     }
     let mut moves = Vec::new();
     loop {
         let mut best = None;
-        for (source, (from, sizes)) in sides.sources.iter().zip(&left).enumerate() {
-            for (target, to) in sides.targets.iter().enumerate() {
+        for (source, (from, sizes)) in dirs.sources.iter().zip(&unmoved).enumerate() {
+            for (target, to) in dirs.targets.iter().enumerate() {
                 for (bytes, item) in candidates(from, to, sizes) {
-                    let gain = |measure: fn(&Side, u64) -> u64| {
+                    let gain = |measure: fn(&DirGap, u64) -> u64| {
                         let total = |bytes| i128::from(measure(from, bytes)) + i128::from(measure(to, bytes));
                         total(0) - total(bytes)
                     };
-                    let rank = (gain(Side::excess), gain(Side::distance), Reverse(bytes));
+                    let rank = (gain(DirGap::excess), gain(DirGap::distance), Reverse(bytes));
                     best = best.max(Some((rank, item, source, target)));
                 }
             }
         }
+        // A move helps if it lowers the excess by at least one byte.
         let Some(((1.., _, Reverse(bytes)), item, source, target)) = best else {
             return moves;
         };
-        for side in sides.pair(source, target) {
-            side.moved += bytes;
+        for dir in dirs.pair(source, target) {
+            dir.moved += bytes;
         }
-        if let Some(sizes) = left.get_mut(source) {
+        if let Some(sizes) = unmoved.get_mut(source) {
             sizes.remove(&(bytes, item));
         }
         moves.push((item, target));
@@ -321,8 +316,8 @@ fn greedy(sides: &mut Sides, items: &[MovablePartition]) -> Vec<Move> {
 
 /// Returns the partitions worth trying for a move: those of `sizes` just below and above the ideal size and the largest
 /// tolerated size, if the target has room for them.
-fn candidates(from: &Side, to: &Side, sizes: &BTreeSet<(u64, usize)>) -> impl Iterator<Item = (u64, usize)> {
-    let gap = |side: &Side| side.gap.saturating_sub(side.moved);
+fn candidates(from: &DirGap, to: &DirGap, sizes: &BTreeSet<(u64, usize)>) -> impl Iterator<Item = (u64, usize)> {
+    let gap = |dir: &DirGap| dir.gap.saturating_sub(dir.moved);
     let room = to.room.saturating_sub(to.moved);
     let bounds = [gap(from).min(gap(to)), from.limit().min(to.limit())];
     let nearest = bounds.into_iter().flat_map(move |bytes| {
@@ -333,8 +328,8 @@ fn candidates(from: &Side, to: &Side, sizes: &BTreeSet<(u64, usize)>) -> impl It
 }
 
 /// A depth-first search over sets of items, largest first.
-struct Exhaustive {
-    sides: Sides,
+struct ExhaustiveSearch {
+    dirs: DirGaps,
     /// The items with their indexes, by descending size.
     items: Vec<(usize, MovablePartition)>,
     /// The bytes of the first 0, 1, 2, ... of them.
@@ -343,15 +338,15 @@ struct Exhaustive {
     moves: Vec<Move>,
 }
 
-impl Exhaustive {
-    fn new(sides: Sides, items: &[MovablePartition]) -> Self {
+impl ExhaustiveSearch {
+    fn new(dirs: DirGaps, items: &[MovablePartition]) -> Self {
         let mut items: Vec<_> = items.iter().copied().enumerate().collect();
         items.order_by_key(|(_, item)| Reverse(item.bytes));
         let sums = items.iter().scan(0, |sum: &mut u64, (_, item)| {
             *sum = sum.saturating_add(item.bytes);
             Some(*sum)
         });
-        Self { sides, sums: [0].into_iter().chain(sums).collect(), items, steps_left: MAX_STEPS, moves: Vec::new() }
+        Self { dirs, sums: [0].into_iter().chain(sums).collect(), items, steps_left: MAX_STEPS, moves: Vec::new() }
     }
 
     /// Returns a shortest solution, if it has at most `max_moves` moves and is found in time.
@@ -362,36 +357,37 @@ impl Exhaustive {
 
     /// Tries to complete the solution with at most `count` of the items from `first` on.
     fn extend(&mut self, first: usize, count: usize) -> bool {
-        let missing = self.sides.missing();
-        if missing == 0 {
+        let bytes_to_move = self.dirs.bytes_to_move();
+        if bytes_to_move == 0 {
             return true;
         }
         let mut at = first;
         while let Some(&(index, item)) = self.items.get(at) {
+            // Stop once even the largest of the remaining items are too small together.
             let sum = |end: usize| self.sums.get(end).or(self.sums.last()).map_or(0, |total| *total);
-            if sum(at + count) - sum(at) < missing {
+            if sum(at + count) - sum(at) < bytes_to_move {
                 break;
             }
             at += 1;
-            for target in 0..self.sides.targets.len() {
+            for target in 0..self.dirs.targets.len() {
                 let Some(steps_left) = self.steps_left.checked_sub(1) else {
                     return false;
                 };
                 self.steps_left = steps_left;
-                let fits = |side: &mut Side| item.bytes <= side.limit();
-                if !self.sides.pair(item.source, target).all(fits) {
+                let fits = |dir: &mut DirGap| item.bytes <= dir.limit();
+                if !self.dirs.pair(item.source, target).all(fits) {
                     continue;
                 }
-                for side in self.sides.pair(item.source, target) {
-                    side.moved += item.bytes;
+                for dir in self.dirs.pair(item.source, target) {
+                    dir.moved += item.bytes;
                 }
                 self.moves.push((index, target));
                 if self.extend(at, count - 1) {
                     return true;
                 }
                 self.moves.pop();
-                for side in self.sides.pair(item.source, target) {
-                    side.moved -= item.bytes;
+                for dir in self.dirs.pair(item.source, target) {
+                    dir.moved -= item.bytes;
                 }
             }
         }
@@ -442,36 +438,36 @@ mod tests {
     #[test]
     fn even_dirs_need_no_move() {
         let balance = Balance::plan(&[load("a", None, &[100, 9]), load("b", None, &[91])], 10);
-        assert!(balance.moves.is_empty() && balance.ends_even());
+        assert!(balance.moves.is_empty() && balance.is_even_after_moves());
     }
 
     #[test]
     fn crumbs_are_not_moved_around_a_partition_that_is_too_large() {
         let loads = [load("a", None, &[10_000, 1, 2, 3]), load("b", None, &[50])];
         let balance = Balance::plan(&loads, DEFAULT_TOLERANCE);
-        assert!(balance.moves.is_empty() && !balance.ends_even());
+        assert!(balance.moves.is_empty() && !balance.is_even_after_moves());
     }
 
     #[test]
     fn a_new_disk_is_filled_from_twenty_thousand_partitions() {
         let sizes: Vec<u64> = (0..10_000).map(|number| 1000 + number % 977).collect();
         let loads = [load("a", None, &sizes), load("b", None, &sizes), load("c", None, &[])];
-        assert!(Balance::plan(&loads, DEFAULT_TOLERANCE).ends_even());
+        assert!(Balance::plan(&loads, DEFAULT_TOLERANCE).is_even_after_moves());
     }
 
-    /// Returns the sides after `moves`.
-    fn apply(sources: &[Side], targets: &[Side], items: &[MovablePartition], moves: &[Move]) -> Vec<Side> {
-        let mut sides = [sources, targets].concat();
+    /// Returns the dirs after `moves`.
+    fn apply(sources: &[DirGap], targets: &[DirGap], items: &[MovablePartition], moves: &[Move]) -> Vec<DirGap> {
+        let mut dirs = [sources, targets].concat();
         for &(item, target) in moves {
-            sides[items[item].source].moved += items[item].bytes;
-            sides[sources.len() + target].moved += items[item].bytes;
+            dirs[items[item].source].moved += items[item].bytes;
+            dirs[sources.len() + target].moved += items[item].bytes;
         }
-        sides
+        dirs
     }
 
-    fn is_solved(sides: &[Side]) -> bool {
-        let is_within = |side: &Side| side.gap.abs_diff(side.moved) <= side.slack && side.moved <= side.room;
-        sides.iter().all(is_within)
+    fn is_solved(dirs: &[DirGap]) -> bool {
+        let is_within = |dir: &DirGap| dir.gap.abs_diff(dir.moved) <= dir.slack && dir.moved <= dir.room;
+        dirs.iter().all(is_within)
     }
 
     proptest! {
@@ -482,9 +478,9 @@ mod tests {
             room in 20..90_u64,
             sizes in prop::collection::vec((0..2_usize, 1..30_u64), 0..7),
         ) {
-            let sources = [gaps[0], gaps[1]].map(|gap| Side::new(gap, slack, u64::MAX));
+            let sources = [gaps[0], gaps[1]].map(|gap| DirGap::new(gap, slack, u64::MAX));
             let first = gaps[2].min(gaps[0] + gaps[1]);
-            let targets = [first, gaps[0] + gaps[1] - first].map(|gap| Side::new(gap, slack, room));
+            let targets = [first, gaps[0] + gaps[1] - first].map(|gap| DirGap::new(gap, slack, room));
             let items: Vec<_> = sizes.iter().map(|&(source, bytes)| MovablePartition { source, bytes }).collect();
             // Each item stays, or goes to one of the two targets.
             let assignments = (0..3_usize.pow(u32::try_from(items.len()).unwrap())).map(|mut code| {
@@ -498,7 +494,7 @@ mod tests {
             let solved = assignments.filter(|moves| is_solved(&apply(&sources, &targets, &items, moves)));
             let moves = fewest_moves(&sources, &targets, &items);
             let end = apply(&sources, &targets, &items, &moves);
-            prop_assert!(end.iter().all(|side| side.moved <= side.room));
+            prop_assert!(end.iter().all(|dir| dir.moved <= dir.room));
             prop_assert_eq!(moves.iter().map(|(item, _)| item).collect::<BTreeSet<_>>().len(), moves.len());
             prop_assert_eq!(is_solved(&end).then_some(moves.len()), solved.map(|solution| solution.len()).min());
         }

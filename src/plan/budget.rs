@@ -1,9 +1,7 @@
 //! The space budget of one volume: what is free, what the broker's startup and repairs need, and how fast it fills.
 //!
-//! A cleanup asks it how many bytes to free, and a move of partitions how many it may add. A *flood* is one topic that
-//! fills the volume, and a *limit* is a lower retention setting that ends the growth. A volume is *served* while the
-//! broker runs on it. A *catch-up* is what the followers must fetch from their leaders after the startup. The *repairs*
-//! are krescue's work on the stopped broker's files, such as a recovery, which needs free space too.
+//! A cleanup asks it how many bytes to free, and a move of partitions how many it may add. A *catch-up* is what the
+//! followers must fetch from their leaders after the startup. A *limit* is a lower retention setting that ends a flood.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,23 +14,23 @@ use crate::terms::TopicPartition;
 const GOAL_SECONDS: u64 = 3600;
 /// The moves of a stopped broker make room for this many seconds. Each byte more keeps it down for longer.
 const MOVE_GOAL_SECONDS: u64 = 2 * GOAL_SECONDS;
-/// A reserve for root below this many bytes may be the file system's own.
+/// A smaller reserve for root is not worth releasing: ext4 keeps up to 16 MiB whatever `tune2fs` says.
 pub(crate) const MIN_ROOT_RESERVE: u64 = 32 << 20;
 /// Room for fewer seconds than this leaves no time to remove the cause.
-pub(crate) const SHORT_SECONDS: u64 = 900;
+pub(crate) const MIN_RUN_SECONDS: u64 = 900;
 /// The seconds that the operator or the dashboard is expected to take to act on advice.
-const STEP_SECONDS: u64 = 30;
+const REACTION_SECONDS: u64 = 30;
 /// A stopped broker is expected to run this many seconds after its cleanup was planned.
 const REPAIR_SECONDS: u64 = 300;
-/// The repair time, in seconds, for whose new records a cleanup may delete valid ones. The check before the start shows
-/// whether the repair took longer.
+/// A cleanup that deletes valid records assumes this shorter repair time, so that it deletes fewer of them for what the
+/// leaders receive meanwhile. The check before the start shows whether the repair took longer.
 const SHORT_REPAIR_SECONDS: u64 = 120;
 /// A move leaves its destination at most one part in this many of the volume for new records.
-const RESERVE_DIVISOR: u64 = 4;
+const GROWTH_RESERVE_DIVISOR: u64 = 4;
 /// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
 const HEADROOM_DIVISOR: u64 = 20;
 /// An action is worth suggesting to the operator if it frees one part in this many of the volume.
-const STEP_DIVISOR: u64 = 100;
+const WORTHWHILE_DIVISOR: u64 = 100;
 
 /// The budget of one volume. The default stands for a volume of which nothing is known.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -44,27 +42,28 @@ pub(crate) struct VolumeBudget {
     pub(crate) free: u64,
     /// The bytes that only root can write.
     pub(crate) reserved: u64,
-    /// The bytes that a startup and its catch-up write before any new record. It is 0 for a served volume.
-    pub(crate) startup: u64,
+    /// The bytes that a startup and its catch-up write before any new record. It is 0 while the broker runs.
+    pub(crate) startup_bytes: u64,
     /// The part of that which each topic's followers fetch.
     pub(crate) catch_ups: BTreeMap<String, u64>,
     /// The part of the catch-up that may be records which the leaders have deleted.
-    pub(crate) doubtful: Option<DoubtfulCatchUp>,
-    /// How many more bytes must be free before the repairs can run.
-    pub(crate) repairs: u64,
-    /// The bytes that the startup and the log cleaner's first copies lack together. No record is deleted for them.
-    pub(crate) cleaner: u64,
+    pub(crate) doubtful_catch_up: Option<DoubtfulCatchUp>,
+    /// How many more bytes must be free before krescue can repair the stopped broker's files, as by a recovery.
+    pub(crate) repair_shortfall: u64,
+    /// How many more bytes the startup and the log cleaner's first pass need together. No record is deleted for them.
+    pub(crate) cleaner_shortfall: u64,
     /// The bytes that moves and catch-ups are known to write still.
     pub(crate) incoming: u64,
     /// The rate at which the producers write to the volume.
     pub(crate) bytes_per_second: u64,
-    /// The bytes that will be written and deleted over time, if the producers keep their current rates.
+    /// The bytes that will be written and deleted over time, at the producers' current rates. Its `peak_need` is the
+    /// most space that some seconds need, and its `shortage` is what must be deleted to last that long.
     pub(crate) curve: Curve,
     pub(crate) flood: Option<Flood>,
     /// The topics that fill the volume together, internal ones too.
-    pub(crate) growers: Vec<String>,
+    pub(crate) growing_topics: Vec<String>,
     /// The growth of all topics together, as opposed to a flood. It is known only for a volume that a cleanup frees.
-    pub(crate) ordinary: Option<OrdinaryGrowth>,
+    pub(crate) ordinary_growth: Option<OrdinaryGrowth>,
     /// The measurements and the forecast of the volume, from which these figures were computed.
     pub(crate) pressure: Option<Pressure>,
 }
@@ -95,14 +94,14 @@ impl VolumeBudget {
     }
 
     /// Returns the budget of a measured volume, without any bytes for a startup.
-    pub(crate) fn of(pressure: &Pressure) -> Self {
+    pub(crate) fn of_pressure(pressure: &Pressure) -> Self {
         let topics = pressure.shares.iter().filter(|share| share.cause.topic().is_some());
         Self {
             dirs: pressure.dirs.clone(),
             incoming: pressure.incoming,
             bytes_per_second: topics.map(|share| share.bytes_per_s).sum(),
             curve: pressure.forecast.sustained.clone(),
-            growers: pressure.growers(),
+            growing_topics: pressure.doubled_topics(),
             flood: pressure
                 .flooding_topic()
                 .map(|topic| Flood { topic: topic.to_owned(), has_ended: !pressure.projection.is_flooded_by(topic) }),
@@ -113,14 +112,19 @@ impl VolumeBudget {
 
     /// Returns the budget of a stopped broker's volume. `needs` says for each volume what the startup will write.
     pub(crate) fn before_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Self {
-        let budget = Self::of(pressure);
-        match needs.iter().find(|need| need.dirs.iter().any(|dir| pressure.holds(dir))) {
-            Some(need) => Self { startup: need.needed(), catch_ups: need.catch_ups.clone(), free: need.free, ..budget },
+        let budget = Self::of_pressure(pressure);
+        match needs.iter().find(|need| need.dirs.iter().any(|dir| pressure.has_dir(dir))) {
+            Some(need) => Self {
+                startup_bytes: need.needed(),
+                catch_ups: need.catch_up_by_topic.clone(),
+                free: need.free,
+                ..budget
+            },
             None => budget,
         }
     }
 
-    pub(crate) fn holds(&self, dir: &Path) -> bool {
+    pub(crate) fn has_dir(&self, dir: &Path) -> bool {
         self.dirs.iter().any(|own| own == dir)
     }
 
@@ -129,36 +133,41 @@ impl VolumeBudget {
     }
 
     /// Returns the fewest bytes that a cleanup must free, which is 0 if the repairs can run, and the broker can start
-    /// and take writes for `SHORT_SECONDS`. Otherwise it adds room for what the leaders receive during the repairs.
+    /// and take writes for `MIN_RUN_SECONDS`. Otherwise it adds room for what the leaders receive during the repairs.
     ///
     /// New records count only up to `headroom`, because faster producers must be slowed instead. Even without
     /// producers, the broker needs some space for its metadata log.
-    pub(crate) fn missing(&self) -> u64 {
-        let lack = |growth: u64| self.startup.saturating_add(growth).max(self.idle_need()).saturating_sub(self.free);
-        if self.repairs == 0 && lack(self.curve.need(SHORT_SECONDS).min(self.headroom())) == 0 {
+    pub(crate) fn required_bytes(&self) -> u64 {
+        let shortfall = |growth: u64| {
+            self.startup_bytes.saturating_add(growth).max(self.idle_broker_bytes()).saturating_sub(self.free)
+        };
+        if self.repair_shortfall == 0 && shortfall(self.curve.peak_need(MIN_RUN_SECONDS).min(self.headroom())) == 0 {
             return 0;
         }
         // Count all writes, and not only the net growth: the cleanup takes away the segments that retention would have
         // freed next. Add the backlog that the followers will fetch, so that no second cleanup is needed.
         let rate = self.peak_bytes_per_second();
-        let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
+        let writes = rate.saturating_mul(MIN_RUN_SECONDS).max(self.curve.peak_need(MIN_RUN_SECONDS));
         let backlog = rate.saturating_mul(SHORT_REPAIR_SECONDS);
         // A repair frees what it has replaced, so the two needs do not add up.
-        lack(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repairs)
+        shortfall(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repair_shortfall)
     }
 
     /// Returns the bytes to free so that the broker can start, get a limit, and run until that limit frees space.
-    pub(crate) fn missing_until_limit(&self) -> u64 {
+    pub(crate) fn required_until_limit(&self) -> u64 {
         let seconds = self.limit_seconds() + SHORT_REPAIR_SECONDS;
-        self.startup.saturating_add(self.peak_bytes_per_second().saturating_mul(seconds)).saturating_sub(self.free)
+        self.startup_bytes
+            .saturating_add(self.peak_bytes_per_second().saturating_mul(seconds))
+            .saturating_sub(self.free)
     }
 
-    /// Returns `startup`, or during a flood only the catch-up of other topics: the flood's limit will delete its own.
-    pub(crate) fn lasting_startup(&self) -> u64 {
-        let Some(flood) = self.growing_topic() else { return self.startup };
+    /// Returns `startup_bytes`. In a flood, the other topics' catch-up counts alone: a limit deletes the flood's.
+    pub(crate) fn lasting_startup_bytes(&self) -> u64 {
+        let Some(flood) = self.growing_topic() else { return self.startup_bytes };
         self.catch_ups.iter().filter(|(topic, _)| *topic != flood).map(|(_, bytes)| bytes).sum()
     }
 
+    /// Returns the producers' rate, taking for each topic the higher of its current and its long-term rate.
     fn peak_bytes_per_second(&self) -> u64 {
         self.pressure
             .as_ref()
@@ -167,7 +176,7 @@ impl VolumeBudget {
 
     /// Returns the seconds from the advice to set a limit until that has freed space.
     pub(crate) fn limit_seconds(&self) -> u64 {
-        self.retention_delay_s() + STEP_SECONDS
+        self.retention_delay_s() + REACTION_SECONDS
     }
 
     /// Returns the seconds until the limit that was set last should have freed space, or `None` if that time is over.
@@ -177,12 +186,14 @@ impl VolumeBudget {
     }
 
     /// Checks whether the free space is enough for a broker to which no producer writes.
-    pub(crate) fn holds_idle_broker(&self) -> bool {
-        self.free >= self.idle_need()
+    pub(crate) fn fits_idle_broker(&self) -> bool {
+        self.free >= self.idle_broker_bytes()
     }
 
-    fn idle_need(&self) -> u64 {
-        freed_threshold(self.total).min(self.least_step())
+    /// Returns the free bytes that a broker without producers needs. That is more than a failed startup frees by itself
+    /// (`freed_threshold`), but at most 1% of the volume.
+    fn idle_broker_bytes(&self) -> u64 {
+        freed_threshold(self.total).min(self.worthwhile_bytes())
     }
 
     /// Returns the longest time from reaching a limit to the removal of a file, in seconds.
@@ -194,8 +205,8 @@ impl VolumeBudget {
     /// cause (`move_limit`) while it catches up and grows for an hour.
     pub(crate) fn move_room(&self) -> u64 {
         // Cap the room that is kept for growth, because faster producers get a retention limit anyway.
-        let growth = self.curve.need(GOAL_SECONDS).min(self.total / RESERVE_DIVISOR).max(self.incoming);
-        move_limit(self.total).saturating_sub(self.used().saturating_add(self.startup).saturating_add(growth))
+        let growth = self.curve.peak_need(GOAL_SECONDS).min(self.total / GROWTH_RESERVE_DIVISOR).max(self.incoming);
+        move_limit(self.total).saturating_sub(self.used().saturating_add(self.startup_bytes).saturating_add(growth))
     }
 
     /// Returns the bytes for new records that a cleanup should free beyond what is missing.
@@ -204,21 +215,21 @@ impl VolumeBudget {
     }
 
     /// Returns the fewest bytes that an action must free to be worth suggesting.
-    pub(crate) fn least_step(&self) -> u64 {
-        self.total / STEP_DIVISOR
+    pub(crate) fn worthwhile_bytes(&self) -> u64 {
+        self.total / WORTHWHILE_DIVISOR
     }
 
     /// Returns the bytes to free so that the volume has room for an hour.
-    pub(crate) fn wanted(&self) -> u64 {
+    pub(crate) fn goal_bytes(&self) -> u64 {
         // The leaders grow while the broker is repaired, and no limit shortens what it then has to fetch.
-        let backlog = self.startup.saturating_add(self.bytes_per_second.saturating_mul(REPAIR_SECONDS));
-        let least = if self.startup > 0 { backlog.saturating_sub(self.free) } else { 0 };
-        self.curve.shortage(self.free, self.startup, GOAL_SECONDS).max(least).min(self.used())
+        let backlog = self.startup_bytes.saturating_add(self.bytes_per_second.saturating_mul(REPAIR_SECONDS));
+        let backlog_shortfall = if self.startup_bytes > 0 { backlog.saturating_sub(self.free) } else { 0 };
+        self.curve.shortage(self.free, self.startup_bytes, GOAL_SECONDS).max(backlog_shortfall).min(self.used())
     }
 
-    /// Returns the bytes to move so that the broker starts and runs for some hours. Kafka can move the rest meanwhile.
-    pub(crate) fn wanted_by_moves(&self) -> u64 {
-        self.curve.shortage(self.free, self.startup, MOVE_GOAL_SECONDS).max(self.wanted()).min(self.used())
+    /// Returns the bytes to move so that the broker starts and runs for two hours. It can then move more while it runs.
+    pub(crate) fn goal_bytes_of_moves(&self) -> u64 {
+        self.curve.shortage(self.free, self.startup_bytes, MOVE_GOAL_SECONDS).max(self.goal_bytes()).min(self.used())
     }
 
     /// Returns the usage in percent once `bytes` were added.
@@ -228,9 +239,9 @@ impl VolumeBudget {
 
     /// Returns the seconds until the volume is full once it has gained `freed` bytes, or `None` if it does not fill.
     /// They count as the oldest records, which is the worst case: the topic then grows back to its limits.
-    pub(crate) fn lasts(&self, freed: u64) -> Option<u64> {
-        let room = self.free.saturating_add(freed).saturating_sub(self.startup);
-        self.curve.without_oldest(freed).lasts(room)
+    pub(crate) fn seconds_until_full(&self, freed: u64) -> Option<u64> {
+        let room = self.free.saturating_add(freed).saturating_sub(self.startup_bytes);
+        self.curve.without_oldest(freed).seconds_until_full(room)
     }
 
     /// Returns the budget after `bytes` were freed for good, as by deleting a file that is not Kafka's.
@@ -239,21 +250,21 @@ impl VolumeBudget {
     }
 
     /// Checks whether the producers must slow down, because `freed` bytes are used up before a new limit acts.
-    pub(crate) fn is_short(&self, freed: u64) -> bool {
-        self.lasts(freed).is_some_and(|seconds| seconds < self.limit_seconds())
+    pub(crate) fn fills_before_limit(&self, freed: u64) -> bool {
+        self.seconds_until_full(freed).is_some_and(|seconds| seconds < self.limit_seconds())
     }
 
     /// Checks whether the free space lasts less than the hour that a cleanup aims for.
     pub(crate) fn fills_within_goal(&self) -> bool {
-        self.lasts(0).is_some_and(|seconds| seconds < GOAL_SECONDS)
+        self.seconds_until_full(0).is_some_and(|seconds| seconds < GOAL_SECONDS)
     }
 
     /// Returns the topic that floods the volume. While there is one, no step deletes records of another topic.
-    pub(crate) fn topic(&self) -> Option<&str> {
+    pub(crate) fn flood_topic(&self) -> Option<&str> {
         self.flood.as_ref().map(|flood| flood.topic.as_str())
     }
 
-    /// Returns that topic unless the flood has ended.
+    /// Returns the topic that floods the volume, unless the flood has ended.
     pub(crate) fn growing_topic(&self) -> Option<&str> {
         self.flood.as_ref().filter(|flood| !flood.has_ended).map(|flood| flood.topic.as_str())
     }
@@ -279,17 +290,17 @@ mod tests {
 
     #[test]
     fn the_amount_lasts_an_hour_after_the_catch_up() {
-        let budget = VolumeBudget { startup: 60 * GIB, ..flooded() };
-        assert_eq!(budget.wanted(), 460 * GIB);
-        assert_eq!(budget.lasts(460 * GIB), Some(3600));
-        assert!(budget.is_short(13 * GIB) && !budget.is_short(14 * GIB));
+        let budget = VolumeBudget { startup_bytes: 60 * GIB, ..flooded() };
+        assert_eq!(budget.goal_bytes(), 460 * GIB);
+        assert_eq!(budget.seconds_until_full(460 * GIB), Some(3600));
+        assert!(budget.fills_before_limit(13 * GIB) && !budget.fills_before_limit(14 * GIB));
         let idle = VolumeBudget::default();
-        assert_eq!((idle.wanted(), idle.is_short(0)), (0, false));
+        assert_eq!((idle.goal_bytes(), idle.fills_before_limit(0)), (0, false));
     }
 
     #[test]
     fn a_volume_refills_only_if_it_lasts_less_than_an_hour() {
-        let fills = |free, startup| VolumeBudget { free, startup, ..flooded() }.fills_within_goal();
+        let fills = |free, startup_bytes| VolumeBudget { free, startup_bytes, ..flooded() }.fills_within_goal();
         // An hour at 128 MiB/s takes 450 GiB.
         assert!(fills(449 * GIB, 0));
         assert!(!fills(450 * GIB, 0));
@@ -301,7 +312,7 @@ mod tests {
     fn a_move_leaves_its_destination_at_85_percent_after_the_catch_up_and_an_hour() {
         let idle = VolumeBudget::of_size(1000 * GIB, 400 * GIB);
         assert_eq!(idle.move_room(), 250 * GIB);
-        assert_eq!(VolumeBudget { startup: 50 * GIB, ..idle.clone() }.move_room(), 200 * GIB);
+        assert_eq!(VolumeBudget { startup_bytes: 50 * GIB, ..idle.clone() }.move_room(), 200 * GIB);
         assert_eq!(VolumeBudget { incoming: 70 * GIB, ..idle.clone() }.move_room(), 180 * GIB);
         // An hour at 64 MiB/s takes 225 GiB.
         assert_eq!(VolumeBudget { curve: Curve::steady(64 * MIB), ..idle }.move_room(), 25 * GIB);
@@ -312,7 +323,7 @@ mod tests {
 
     #[test]
     fn an_idle_broker_needs_more_to_run_than_to_start() {
-        let budget = VolumeBudget { startup: 100 << 10, ..VolumeBudget::of_size(100 * GIB, MIB) };
-        assert_eq!(budget.missing(), 63 * MIB);
+        let budget = VolumeBudget { startup_bytes: 100 << 10, ..VolumeBudget::of_size(100 * GIB, MIB) };
+        assert_eq!(budget.required_bytes(), 63 * MIB);
     }
 }

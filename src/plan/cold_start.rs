@@ -21,8 +21,10 @@ use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, TopicPartition, Uui
 /// The first release whose controller fences every broker by itself after a restart.
 const FENCES_ALL: KafkaVersion = KafkaVersion::new(4, 0, 0);
 
-/// The sort key for a log's recency: its last leader epoch, then its end offset.
-type LogAge = (LeaderEpoch, Offset);
+/// The sort key by which the newest log is the greatest: its last leader epoch, then its end offset.
+type Recency = (LeaderEpoch, Offset);
+
+type HostsById<'a> = BTreeMap<i32, &'a DownHost>;
 
 /// The end of one log on one host, read from its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,11 +49,11 @@ pub(crate) struct ReplicaEnd {
 }
 
 impl ReplicaEnd {
-    fn age(&self) -> LogAge {
+    fn recency(&self) -> Recency {
         (self.leader_epoch, self.log_end_offset)
     }
 
-    fn key(&self) -> TopicPartition {
+    fn topic_partition(&self) -> TopicPartition {
         TopicPartition::new(&self.topic, self.partition)
     }
 }
@@ -81,7 +83,7 @@ pub(crate) struct HostVote {
 }
 
 impl HostVote {
-    fn age(&self) -> LogAge {
+    fn recency(&self) -> Recency {
         (self.log_epoch, self.log_end_offset)
     }
 
@@ -99,7 +101,7 @@ impl HostVote {
         let (Some(topics), Some(earlier_topics)) = (&self.topics, &earlier.topics) else {
             return false;
         };
-        self.age() > earlier.age() && earlier_topics.keys().any(|id| topics.contains_key(id))
+        self.recency() > earlier.recency() && earlier_topics.keys().any(|id| topics.contains_key(id))
     }
 }
 
@@ -146,7 +148,7 @@ pub(crate) struct NewestLog {
 
 impl NewestLog {
     /// Returns the records that `broker` lacks if it may lead, and else 0. An older epoch counts as one record.
-    fn lacked_by_candidate(&self, broker: i32) -> u64 {
+    fn records_lost_if_leader(&self, broker: i32) -> u64 {
         let candidates = self.behind.iter().filter(|replica| replica.broker == broker && replica.may_lead);
         candidates.map(|replica| replica.records.max(1)).sum()
     }
@@ -227,17 +229,17 @@ pub(crate) struct ColdStartPlan {
 
 /// Plans a cold start from the reports of one cluster's stopped hosts. Their node ids must be distinct.
 pub(crate) fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
-    let hosts: BTreeMap<i32, &DownHost> = hosts.iter().map(|host| (host.node_id, host)).collect();
-    let mut held: BTreeMap<TopicPartition, Vec<(i32, &ReplicaEnd)>> = BTreeMap::new();
+    let hosts: HostsById<'_> = hosts.iter().map(|host| (host.node_id, host)).collect();
+    let mut replicas: BTreeMap<TopicPartition, Vec<(i32, &ReplicaEnd)>> = BTreeMap::new();
     for (id, host) in &hosts {
         for end in &host.ends {
-            held.entry(end.key()).or_default().push((*id, end));
+            replicas.entry(end.topic_partition()).or_default().push((*id, end));
         }
     }
     let partitions: Vec<NewestLog> =
-        held.iter().filter_map(|(partition, held)| newest(&hosts, partition, held)).collect();
-    let quorum = quorum(&hosts);
-    let order = order(&hosts, &partitions, quorum.as_ref());
+        replicas.iter().filter_map(|(partition, replicas)| newest_log(&hosts, partition, replicas)).collect();
+    let quorum = quorum_outlook(&hosts);
+    let order = startup_order(&hosts, &partitions, quorum.as_ref());
     let metadata_gap = metadata_gap(&hosts, quorum.as_ref());
     ColdStartPlan { partitions, quorum, metadata_gap, order }
 }
@@ -246,7 +248,7 @@ pub(crate) fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
 ///
 /// A broker creates a directory only for a committed record, and Raft elects only a log that has all those. So a
 /// difference shows that voters have lost records, and never that one of them lags.
-fn metadata_gap(hosts: &BTreeMap<i32, &DownHost>, quorum: Option<&QuorumOutlook>) -> Option<MetadataGap> {
+fn metadata_gap(hosts: &HostsById<'_>, quorum: Option<&QuorumOutlook>) -> Option<MetadataGap> {
     let logs = votes_newest_first(hosts);
     let voters: Vec<i32> = match quorum {
         Some(quorum) => quorum.voters.clone(),
@@ -254,30 +256,30 @@ fn metadata_gap(hosts: &BTreeMap<i32, &DownHost>, quorum: Option<&QuorumOutlook>
         None => logs.iter().filter(|(_, log)| log.is_controller).map(|(id, _)| *id).collect(),
     };
     let deleted: BTreeSet<Uuid> = logs.iter().flat_map(|(_, log)| &log.deleted_topics).copied().collect();
-    let unknown = |log: &HostVote| unknown_partitions(hosts, log, &deleted);
+    let forgotten = |log: &HostVote| forgotten_partitions(hosts, log, &deleted);
 
     let present: Vec<(i32, &HostVote)> = logs.iter().filter(|(id, _)| voters.contains(id)).copied().collect();
     let (_, newest) = present.first()?;
     // A candidate needs the votes of half of the voters besides its own, and gets them only from logs that are no
-    // newer.
+    // newer. `present` has the newest log first, so its last `voters.len() / 2` entries cannot win.
     let electable = present.len().saturating_sub(voters.len() / 2).max(1);
-    let partitions: BTreeSet<_> = present.iter().take(electable).flat_map(|(_, log)| unknown(log)).collect();
+    let partitions: BTreeSet<_> = present.iter().take(electable).flat_map(|(_, log)| forgotten(log)).collect();
     if partitions.is_empty() {
         return None;
     }
-    let complete = logs.iter().find(|(_, log)| unknown(log).is_empty());
+    let complete = logs.iter().find(|(_, log)| forgotten(log).is_empty());
     let missing_voters: Vec<i32> =
         voters.into_iter().filter(|voter| !present.iter().any(|(id, _)| id == voter)).collect();
     let repair = if !missing_voters.is_empty() {
         QuorumRepair::CompareVoters
-    } else if complete.is_some_and(|(_, log)| log.age() >= newest.age()) {
+    } else if complete.is_some_and(|(_, log)| log.recency() >= newest.recency()) {
         QuorumRepair::Copy
     } else {
         QuorumRepair::Rebuild
     };
     Some(MetadataGap {
         partitions: partitions.iter().map(ToString::to_string).collect(),
-        lacking_voters: present.iter().filter(|(_, log)| !unknown(log).is_empty()).map(|(id, _)| *id).collect(),
+        lacking_voters: present.iter().filter(|(_, log)| !forgotten(log).is_empty()).map(|(id, _)| *id).collect(),
         missing_voters,
         complete_on: complete.map(|(id, _)| *id),
         repair,
@@ -285,91 +287,81 @@ fn metadata_gap(hosts: &BTreeMap<i32, &DownHost>, quorum: Option<&QuorumOutlook>
 }
 
 /// Returns the partitions on `hosts` that `log` lacks, although their topics were not deleted.
-fn unknown_partitions(
-    hosts: &BTreeMap<i32, &DownHost>,
-    log: &HostVote,
-    deleted: &BTreeSet<Uuid>,
-) -> BTreeSet<TopicPartition> {
-    let mut unknown = BTreeSet::new();
+fn forgotten_partitions(hosts: &HostsById<'_>, log: &HostVote, deleted: &BTreeSet<Uuid>) -> BTreeSet<TopicPartition> {
+    let mut forgotten = BTreeSet::new();
     for host in hosts.values() {
-        // A snapshot names no deletion. It shows as a partition that an earlier state of the log still has.
+        // `deleted` misses the deletions before the newest snapshot. But if `log` continues this host's own metadata
+        // log, a partition that only the host's log still has must have been deleted in between.
         let earlier = host.vote.as_ref().filter(|own| log.continues(own));
         for replica in host.ends.iter().filter(|replica| log.lacks(replica)) {
             let is_deleted = replica.topic_id.is_some_and(|id| deleted.contains(&id))
                 || earlier.is_some_and(|own| !own.lacks(replica));
             if !is_deleted {
-                unknown.insert(replica.key());
+                forgotten.insert(replica.topic_partition());
             }
         }
     }
-    unknown
+    forgotten
 }
 
-/// Finds the newest of the `held` replicas of `partition`, and lists the brokers that are behind it.
-fn newest(
-    hosts: &BTreeMap<i32, &DownHost>,
-    partition: &TopicPartition,
-    held: &[(i32, &ReplicaEnd)],
-) -> Option<NewestLog> {
-    let best = held.iter().map(|(_, end)| end.age()).max()?;
+/// Finds the newest of the `replicas` of `partition`, and lists the brokers that are behind it.
+fn newest_log(hosts: &HostsById<'_>, partition: &TopicPartition, replicas: &[(i32, &ReplicaEnd)]) -> Option<NewestLog> {
+    let (leader_epoch, log_end_offset) = replicas.iter().map(|(_, end)| end.recency()).max()?;
     // Take the ISR from the newest copy of the metadata.
-    let knows = |(id, _): &&(i32, &ReplicaEnd)| {
-        let vote = hosts.get(id).and_then(|host| host.vote.as_ref());
-        vote.map(HostVote::age)
-    };
-    let with_isr = held.iter().filter(|(_, end)| end.isr.is_some());
+    let with_isr = replicas.iter().filter(|(_, end)| end.isr.is_some());
+    let best_informed = with_isr.max_by_key(|(id, _)| hosts.get(id)?.vote.as_ref().map(HostVote::recency));
     // All brokers are down, so the ISR empties and the eligible leader replicas can be elected too.
-    let newest = with_isr.max_by_key(knows);
-    let isr = newest.and_then(|(_, end)| Some([end.isr.as_deref()?, &end.elr].concat()));
-    let may_lead = |id: &i32| isr.as_ref().is_none_or(|isr| isr.contains(id));
-    let is_newest = |end: &ReplicaEnd| end.age() == best;
-    let behind = held.iter().filter(|(_, end)| !is_newest(end));
+    let electable = best_informed.and_then(|(_, end)| Some([end.isr.as_deref()?, &end.elr].concat()));
+    let may_lead = |id: &i32| electable.as_ref().is_none_or(|brokers| brokers.contains(id));
+    let is_newest = |end: &ReplicaEnd| end.recency() == (leader_epoch, log_end_offset);
+    let behind = replicas.iter().filter(|(_, end)| !is_newest(end));
     let behind = behind.map(|(id, end)| LaggingReplica {
         broker: *id,
         leader_epoch: end.leader_epoch,
         log_end_offset: end.log_end_offset,
-        records: u64::try_from(best.1.0.saturating_sub(end.log_end_offset.0)).unwrap_or(0),
+        records: u64::try_from(log_end_offset.0.saturating_sub(end.log_end_offset.0)).unwrap_or(0),
         may_lead: may_lead(id),
     });
-    let newest_on = held.iter().filter(|(_, end)| is_newest(end));
+    let newest_on = replicas.iter().filter(|(_, end)| is_newest(end));
     // An in-sync host whose log is missing or unreadable may lead with an empty log.
-    let is_held = |id: &i32| held.iter().any(|(of, _)| of == id);
-    let members = || isr.iter().flatten().copied();
-    let without = members().filter(|id| hosts.contains_key(id) && !is_held(id));
-    let without = without.map(|broker| LaggingReplica {
+    let has_log = |id: &i32| replicas.iter().any(|(broker, _)| broker == id);
+    let members = || electable.iter().flatten().copied();
+    let without_log = members().filter(|id| hosts.contains_key(id) && !has_log(id));
+    let without_log = without_log.map(|broker| LaggingReplica {
         broker,
         leader_epoch: LeaderEpoch(-1),
         log_end_offset: Offset::ZERO,
-        records: u64::try_from(best.1.0).unwrap_or(0),
+        records: u64::try_from(log_end_offset.0).unwrap_or(0),
         may_lead: true,
     });
     let not_told = members().filter(|id| !hosts.contains_key(id));
     Some(NewestLog {
         topic: partition.topic.clone(),
         partition: partition.partition,
-        leader_epoch: best.0,
-        log_end_offset: best.1,
+        leader_epoch,
+        log_end_offset,
         newest_on: newest_on.map(|(id, _)| *id).collect(),
-        behind: behind.chain(without).collect(),
+        behind: behind.chain(without_log).collect(),
         not_told: not_told.collect(),
     })
 }
 
 /// Returns each host's id and state in the quorum, the one with the newest metadata log first.
-fn votes_newest_first<'a>(hosts: &BTreeMap<i32, &'a DownHost>) -> Vec<(i32, &'a HostVote)> {
+fn votes_newest_first<'a>(hosts: &HostsById<'a>) -> Vec<(i32, &'a HostVote)> {
     let mut votes: Vec<_> = hosts.iter().filter_map(|(id, host)| Some((*id, host.vote.as_ref()?))).collect();
-    votes.order_by_key(|(id, vote)| (std::cmp::Reverse(vote.age()), *id));
+    votes.order_by_key(|(id, vote)| (std::cmp::Reverse(vote.recency()), *id));
     votes
 }
 
-fn quorum(hosts: &BTreeMap<i32, &DownHost>) -> Option<QuorumOutlook> {
+/// Checks whether the voters among `hosts` are a majority. The voters are those of the newest log that names any.
+fn quorum_outlook(hosts: &HostsById<'_>) -> Option<QuorumOutlook> {
     let votes = hosts.values().filter_map(|host| host.vote.as_ref());
-    let newest = votes.filter(|vote| !vote.voters.is_empty()).max_by_key(|vote| vote.age())?;
+    let newest = votes.filter(|vote| !vote.voters.is_empty()).max_by_key(|vote| vote.recency())?;
     let mut present = votes_newest_first(hosts);
     present.retain(|(id, _)| newest.voters.contains(id));
     let needed = newest.voters.len() / 2 + 1;
-    let best = present.first().map(|(_, vote)| vote.age());
-    let (newest_epoch, newest_end) = best.unwrap_or(newest.age());
+    let best = present.first().map(|(_, vote)| vote.recency());
+    let (newest_epoch, newest_end) = best.unwrap_or(newest.recency());
     Some(QuorumOutlook {
         voters: newest.voters.clone(),
         voters_source: newest.voters_source.clone(),
@@ -383,33 +375,30 @@ fn quorum(hosts: &BTreeMap<i32, &DownHost>) -> Option<QuorumOutlook> {
 
 /// Orders the brokers greedily. The next one is the one that endangers the fewest records that only waiting brokers
 /// have. Ties go to the one that lacks the fewest records, then to the one with the newest metadata.
-fn order(
-    hosts: &BTreeMap<i32, &DownHost>,
-    partitions: &[NewestLog],
-    quorum: Option<&QuorumOutlook>,
-) -> Vec<StartupSlot> {
+fn startup_order(hosts: &HostsById<'_>, partitions: &[NewestLog], quorum: Option<&QuorumOutlook>) -> Vec<StartupSlot> {
     let mut waiting: BTreeSet<i32> = hosts.keys().copied().collect();
-    let mut places = Vec::new();
-    let rank = |id: i32| {
+    let mut slots = Vec::new();
+    let voter_rank = |id: i32| {
         let mut voters = quorum.iter().flat_map(|quorum| &quorum.present);
         voters.position(|voter| *voter == id).unwrap_or(usize::MAX)
     };
-    let lacks = |id: i32| partitions.iter().map(|log| log.lacked_by_candidate(id)).sum::<u64>();
+    let records_lacked = |id: i32| partitions.iter().map(|log| log.records_lost_if_leader(id)).sum::<u64>();
     loop {
         // The partitions that a broker may lead if it starts now, while their newest log is only on waiting brokers.
         let endangered = |id: i32| {
             let is_waiting = |log: &&NewestLog| log.newest_on.iter().all(|newest| waiting.contains(newest));
-            partitions.iter().filter(move |log| log.lacked_by_candidate(id) > 0).filter(is_waiting)
+            partitions.iter().filter(move |log| log.records_lost_if_leader(id) > 0).filter(is_waiting)
         };
-        let danger = |id: i32| endangered(id).map(|log| log.lacked_by_candidate(id)).sum::<u64>();
-        let Some(next) = waiting.iter().copied().min_by_key(|id| (danger(*id), lacks(*id), rank(*id), *id)) else {
-            return places;
+        let records_endangered = |id: i32| endangered(id).map(|log| log.records_lost_if_leader(id)).sum::<u64>();
+        let priority = |id: &i32| (records_endangered(*id), records_lacked(*id), voter_rank(*id), *id);
+        let Some(next) = waiting.iter().copied().min_by_key(priority) else {
+            return slots;
         };
         let is_behind = |log: &&NewestLog| log.behind.iter().any(|replica| replica.broker == next);
-        places.push(StartupSlot {
+        slots.push(StartupSlot {
             broker: next,
             host: hosts.get(&next).map_or_default(|host| host.host.clone()),
-            is_voter: rank(next) != usize::MAX,
+            is_voter: voter_rank(next) != usize::MAX,
             newest_of: partitions.iter().filter(|log| log.newest_on.contains(&next)).count() as u64,
             behind_in: partitions.iter().filter(is_behind).count() as u64,
             endangers: endangered(next).map(|log| format!("{}-{}", log.topic, log.partition)).collect(),
@@ -460,51 +449,56 @@ pub(crate) struct StartSteps {
 impl StartSteps {
     /// Chooses the start method, and the short replicas to replace because they could lead first. `release` is the
     /// newest Kafka release that a host reports.
-    pub(crate) fn of(hosts: &[DownHost], plan: &ColdStartPlan, release: Option<KafkaVersion>) -> Self {
+    pub(crate) fn choose(hosts: &[DownHost], plan: &ColdStartPlan, release: Option<KafkaVersion>) -> Self {
         if let Some(gap) = &plan.metadata_gap {
             return Self { method: StartMethod::RepairMetadata, refills: Vec::new(), metadata: Some(gap.clone()) };
         }
-        let voters = plan.quorum.as_ref().map(|quorum| &quorum.voters);
-        let is_combined =
-            |host: &DownHost| !host.ends.is_empty() && voters.is_some_and(|all| all.contains(&host.node_id));
-        let mut lagging = plan.partitions.iter().flat_map(|partition| &partition.behind);
-        let method = match release {
-            _ if !lagging.any(|replica| replica.may_lead) => StartMethod::Order,
-            Some(release) if release < FENCES_ALL => StartMethod::Order,
-            Some(_) if voters.is_some() && !hosts.iter().any(is_combined) => StartMethod::HoldBack,
-            _ => StartMethod::Refill,
-        };
+        let method = start_method(hosts, plan, release);
         let logs = hosts.iter().flat_map(|host| {
             (host.ends.iter()).map(|end| ((host.node_id, end.topic.as_str(), end.partition), end.dir.as_str()))
         });
         let log_dirs: BTreeMap<_, _> = logs.collect();
-        let place = |id: i32| plan.order.iter().position(|step| step.broker == id);
+        let start_position = |id: i32| plan.order.iter().position(|step| step.broker == id);
         let mut refills = Vec::new();
         for newest in &plan.partitions {
             let name = format!("{}-{}", newest.topic, newest.partition);
-            let dir_on = |id: i32| {
+            let host_and_dir = |id: i32| {
                 let host = hosts.iter().find(|host| host.node_id == id)?;
                 let own = log_dirs.get(&(id, newest.topic.as_str(), newest.partition)).copied();
                 let log_dir = own.or(host.ends.first().map(|end| end.dir.as_str()));
                 let dir = Path::new(log_dir.unwrap_or("LOG_DIR")).join(&name);
                 Some((host.host.clone(), dir.display().to_string()))
             };
-            let short = newest.behind.iter().filter(|replica| replica.may_lead).map(|replica| replica.broker);
-            let first = short.clone().chain(newest.newest_on.iter().copied()).min_by_key(|id| place(*id));
-            let short = short.filter(|id| match method {
-                StartMethod::Order => Some(*id) == first,
+            let lagging = newest.behind.iter().filter(|replica| replica.may_lead).map(|replica| replica.broker);
+            let first_to_start =
+                lagging.clone().chain(newest.newest_on.iter().copied()).min_by_key(|id| start_position(*id));
+            let to_replace = lagging.filter(|id| match method {
+                StartMethod::Order => Some(*id) == first_to_start,
                 StartMethod::HoldBack | StartMethod::RepairMetadata => false,
                 StartMethod::Refill => true,
             });
-            refills.extend(short.filter_map(|broker| {
+            refills.extend(to_replace.filter_map(|broker| {
                 let from_broker = *newest.newest_on.first()?;
-                let (host, dir) = dir_on(broker)?;
-                let (from_host, from_dir) = dir_on(from_broker)?;
+                let (host, dir) = host_and_dir(broker)?;
+                let (from_host, from_dir) = host_and_dir(from_broker)?;
                 Some(Refill { broker, host, dir, from_broker, from_host, from_dir })
             }));
         }
         Self { method, refills, metadata: None }
     }
+}
+
+fn start_method(hosts: &[DownHost], plan: &ColdStartPlan, release: Option<KafkaVersion>) -> StartMethod {
+    let lagging_may_lead = plan.partitions.iter().flat_map(|log| &log.behind).any(|replica| replica.may_lead);
+    if !lagging_may_lead || release.is_some_and(|release| release < FENCES_ALL) {
+        return StartMethod::Order;
+    }
+    // If no voter has a partition, the controllers can start while every broker is held back.
+    let has_dedicated_controllers = plan
+        .quorum
+        .as_ref()
+        .is_some_and(|quorum| hosts.iter().all(|host| host.ends.is_empty() || !quorum.voters.contains(&host.node_id)));
+    if release.is_some() && has_dedicated_controllers { StartMethod::HoldBack } else { StartMethod::Refill }
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ pub(crate) struct LeaderFacts<'a> {
     pub(crate) log: LeaderOffsets,
 }
 
-/// The comparison of a replica with its leader. The caller asks the leader each [question](Self::question).
+/// The comparison of a replica with its leader. The caller asks the leader about each `next_epoch_to_ask`.
 #[derive(Debug, Clone)]
 pub(crate) struct LeaderComparison {
     pub(crate) leader_log: LeaderOffsets,
@@ -41,22 +41,25 @@ pub(crate) struct LeaderComparison {
 
 #[derive(Debug, Clone)]
 enum Stage {
+    /// The leader must report the end of this epoch. The second field has all epochs of the replica.
     Asking(LeaderEpoch, LeaderEpochs),
+    /// Both logs have the same records below this offset.
     SameUntil(Offset),
     /// The replica has records without epochs, or the leader has no answer for them.
     Incomparable,
 }
 
 impl LeaderComparison {
-    /// Starts the comparison for the replica of `broker`.
     pub(crate) fn new(broker: i32, local: ReplicaHistory, facts: LeaderFacts<'_>) -> Self {
+        // A replica without a topic id matches only if it is empty.
         let is_same_topic =
             (facts.topic_id).is_none_or(|theirs| local.topic_id.map_or(local.is_empty, |ours| ours == theirs));
-        let follows = facts.isr.contains(&facts.leader) && !facts.isr.contains(&broker);
+        // A replica outside the ISR cannot lead while the leader is in the ISR.
+        let must_follow_leader = facts.isr.contains(&facts.leader) && !facts.isr.contains(&broker);
         Self {
             leader_log: facts.log,
             leader: facts.leader,
-            will_refetch: is_same_topic && follows,
+            will_refetch: is_same_topic && must_follow_leader,
             stage: match local.epochs.latest() {
                 Some(latest) => Stage::Asking(latest, local.epochs),
                 None if local.is_empty => Stage::SameUntil(facts.log.log_end),
@@ -66,7 +69,7 @@ impl LeaderComparison {
     }
 
     /// Returns the epoch whose end the leader must report next, or `None` when the comparison is done.
-    pub(crate) fn question(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn next_epoch_to_ask(&self) -> Option<LeaderEpoch> {
         match self.stage {
             Stage::Asking(epoch, _) => Some(epoch),
             Stage::SameUntil(_) | Stage::Incomparable => None,
@@ -88,8 +91,8 @@ impl LeaderComparison {
             Some(own) if own.epoch < epoch => *asked = own.epoch,
             _ => {
                 let next = entries.iter().find(|entry| entry.epoch > epoch);
-                let shared = next.map_or(end, |entry| entry.start_offset.min(end));
-                self.stage = Stage::SameUntil(shared.min(self.leader_log.log_end));
+                let same_until = next.map_or(end, |entry| entry.start_offset.min(end));
+                self.stage = Stage::SameUntil(same_until.min(self.leader_log.log_end));
             }
         }
     }
@@ -117,7 +120,9 @@ impl LeaderComparison {
     /// Predicts what the replica truncates if it begins to fetch with `log`, which a plan may have shortened.
     pub(crate) fn forecast(&self, log: FollowerLog) -> TruncationForecast {
         let mut search = TruncationSearch::new(log, self.leader_log);
-        search.answer(LeaderAnswer { epoch: search.question(), end: self.same_until() });
+        // The search simulates the follower's questions to its leader. An answer that its latest epoch ends at
+        // `same_until` makes it truncate where this comparison found the logs to diverge.
+        search.answer(LeaderAnswer { epoch: search.next_epoch_to_ask(), end: self.same_until() });
         search.forecast()
     }
 }
@@ -146,7 +151,7 @@ impl CopyProof {
     /// `log_end`, and reaches `end`.
     ///
     /// A recovery drops the epochs of a lost tail, so only the part that is left can be compared.
-    pub(crate) fn refills(self, log_end: Offset, end: Offset) -> bool {
+    pub(crate) fn can_refetch(self, log_end: Offset, end: Offset) -> bool {
         self.covers(log_end) && end <= self.leader_end
     }
 }

@@ -4,8 +4,8 @@
 //!
 //! | File | Meaning |
 //! |---|---|
-//! | `.krescue-evacuated-ID` in a target | An evacuation of the log dir whose path has this hash has begun |
-//! | `PARTITION.ID-delete` | A copy that is not complete. Kafka would delete it. |
+//! | `.krescue-evacuated-HASH` in a target | An evacuation of the log dir whose path has this hash has begun |
+//! | `PARTITION.FINGERPRINT-delete` | A copy that is not complete. Kafka would delete it. |
 //! | A copy with the modification time of its source | The copy is durable, apart from the ranges in its map |
 //! | `FILE.krescue-unread` | The [map](GapMap) of the unread ranges. It has the source's modification time. |
 //!
@@ -40,7 +40,7 @@ pub(crate) fn marker_name(source: &Path) -> String {
     format!(".krescue-evacuated-{}", hash.get(..16).unwrap_or_default())
 }
 
-/// Returns 32 hex digits that stay the same as long as a partition dir does not change.
+/// Returns the 32 hex digits that name an incomplete copy. They stay the same while the source dir does not change.
 pub(crate) fn fingerprint(dir_name: &str, files: &[FileStamp]) -> String {
     let files = files.iter().map(|file| (&file.name, file.len, file.mtime_ns));
     let mut hash = sha256(format!("{dir_name} {:?}", files.collect::<Vec<_>>()).as_bytes());
@@ -48,6 +48,7 @@ pub(crate) fn fingerprint(dir_name: &str, files: &[FileStamp]) -> String {
     hash
 }
 
+/// Finds a file in `files`, which are sorted by name.
 fn find<'a>(files: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {
     let at = files.binary_search_by(|file| file.name.as_str().cmp(name));
     files.get(at.ok()?)
@@ -73,18 +74,17 @@ pub(crate) fn is_copy(source: &[FileStamp], copy: &[FileStamp]) -> bool {
 /// Checks whether `copy` has every segment of `source` as it was copied, and lacks bytes of one.
 pub(crate) fn can_gain_bytes(source: &[FileStamp], copy: &[FileStamp]) -> bool {
     let is_same = |file: &FileStamp| find(copy, &file.name).is_some_and(|copied| copied.mtime_ns == file.mtime_ns);
-    unsalvaged(copy).next().is_some() && segments(source).all(is_same)
+    unsalvaged_segments(copy).next().is_some() && segments(source).all(is_same)
 }
 
 /// Returns the segments that have zeros in place of unreadable bytes and were not salvaged yet.
-pub(crate) fn unsalvaged(files: &[FileStamp]) -> impl Iterator<Item = &FileStamp> {
+pub(crate) fn unsalvaged_segments(files: &[FileStamp]) -> impl Iterator<Item = &FileStamp> {
     files.iter().filter_map(|map| {
         let file = find(files, map.name.strip_suffix(MAP_SUFFIX)?)?;
         (file.mtime_ns == map.mtime_ns && PartitionFile::parse(&file.name).is_log()).then_some(file)
     })
 }
 
-/// Returns the command that copies `source` to `targets`.
 pub(crate) fn evacuation_command<'a>(source: &Path, targets: impl IntoIterator<Item = &'a Path>) -> Builder<Evacuate> {
     CommandLine::evacuate().dir(source.display()).each(targets, |line, dir| line.to(dir.display()))
 }
@@ -95,8 +95,7 @@ pub(crate) struct Evacuation<'a> {
     pub(crate) source: &'a LogDirPlan,
     /// The other log dirs that change. Each gets partitions, or gives up an empty copy of one.
     pub(crate) others: &'a [LogDirPlan],
-    /// The change to the broker's configuration.
-    pub(crate) config: &'a str,
+    pub(crate) config_change: &'a str,
 }
 
 impl<'a> Evacuation<'a> {
@@ -105,10 +104,9 @@ impl<'a> Evacuation<'a> {
         self.source.partitions.iter().filter_map(|log| Some((log, log.verdict.relocation()?.to.as_path())))
     }
 
-    /// Returns the log dirs that were named as targets.
     pub(crate) fn targets(self) -> impl Iterator<Item = &'a Path> {
-        let targets = self.others.iter().filter(|dir| dir.arrival.is_some());
-        targets.map(|dir| dir.path.as_path())
+        // `arrival` holds the new checkpoints of a log dir that receives partitions.
+        self.others.iter().filter(|dir| dir.arrival.is_some()).map(|dir| dir.path.as_path())
     }
 }
 
@@ -121,40 +119,40 @@ pub(crate) struct TargetSpace {
 
 /// A partition that needs a target.
 #[derive(Debug, Clone)]
-pub(crate) struct Arrival {
+pub(crate) struct PartitionToPlace {
     /// The bytes that are still to be copied.
     pub(crate) bytes: u64,
     /// Whether no other replica is known to be in sync.
     pub(crate) is_sole: bool,
     /// The indexes of the targets that may take it.
-    pub(crate) allowed: Vec<usize>,
+    pub(crate) allowed_targets: Vec<usize>,
 }
 
-/// Returns the index of the target of each arrival, or `None` if it fits nowhere.
+/// Returns the index of the target for each partition in `arrivals`, or `None` for one that fits nowhere.
 ///
 /// Sole replicas get their space first, and large partitions before small ones. Each goes to the emptiest volume.
-pub(crate) fn place(arrivals: &[Arrival], targets: &[TargetSpace]) -> Vec<Option<usize>> {
+pub(crate) fn choose_targets(arrivals: &[PartitionToPlace], targets: &[TargetSpace]) -> Vec<Option<usize>> {
     let volumes = targets.iter().map(|target| (target.device, target.free_bytes));
-    let mut free: BTreeMap<u64, u64> = volumes.collect();
-    let mut given: BTreeMap<usize, u64> = BTreeMap::new();
-    let mut order: Vec<_> = arrivals.iter().enumerate().collect();
-    order.order_by_key(|(_, arrival)| (!arrival.is_sole, Reverse(arrival.bytes)));
-    let mut places = BTreeMap::new();
-    for (number, arrival) in order {
-        let options = arrival.allowed.iter().filter_map(|index| {
+    let mut free_by_device: BTreeMap<u64, u64> = volumes.collect();
+    let mut bytes_by_target: BTreeMap<usize, u64> = BTreeMap::new();
+    let mut by_priority: Vec<_> = arrivals.iter().enumerate().collect();
+    by_priority.order_by_key(|(_, arrival)| (!arrival.is_sole, Reverse(arrival.bytes)));
+    let mut chosen = BTreeMap::new();
+    for (number, arrival) in by_priority {
+        let options = arrival.allowed_targets.iter().filter_map(|index| {
             let device = targets.get(*index)?.device;
-            let left = free.get(&device)?.checked_sub(arrival.bytes)?;
+            let free_after = free_by_device.get(&device)?.checked_sub(arrival.bytes)?;
             // Targets on one volume take turns.
-            let load = given.get(index).copied().unwrap_or(0);
-            Some((left, Reverse((load, *index)), device))
+            let load = bytes_by_target.get(index).copied().unwrap_or(0);
+            Some((free_after, Reverse((load, *index)), device))
         });
-        if let Some((left, Reverse((load, index)), device)) = options.max() {
-            free.insert(device, left);
-            given.insert(index, load + arrival.bytes);
-            places.insert(number, index);
+        if let Some((free_after, Reverse((load, index)), device)) = options.max() {
+            free_by_device.insert(device, free_after);
+            bytes_by_target.insert(index, load + arrival.bytes);
+            chosen.insert(number, index);
         }
     }
-    (0..arrivals.len()).map(|number| places.get(&number).copied()).collect()
+    (0..arrivals.len()).map(|number| chosen.get(&number).copied()).collect()
 }
 
 /// Why a range was not read.
@@ -229,8 +227,7 @@ impl GapMap {
 
     /// Removes the ranges with this state, and returns them.
     pub(crate) fn take(&mut self, state: GapState) -> Vec<Range<u64>> {
-        let taken = self.0.extract_if(.., |gap| gap.state == state);
-        taken.map(|gap| gap.range).collect()
+        self.0.extract_if(.., |gap| gap.state == state).map(|gap| gap.range).collect()
     }
 
     pub(crate) fn gaps(&self) -> &[UnreadRange] {
@@ -246,7 +243,6 @@ impl GapMap {
         self.0.iter().all(|gap| gap.state == GapState::Bad)
     }
 
-    /// Returns the size of all ranges.
     pub(crate) fn bytes(&self) -> u64 {
         self.0.iter().map(|gap| gap.range.end - gap.range.start).sum()
     }
@@ -281,15 +277,18 @@ mod tests {
             (files(&[]), false, 0),
         ] {
             assert_eq!(is_copy(&source, &copy), is_same, "{copy:?}");
-            assert_eq!(unsalvaged(&copy).count(), open, "{copy:?}");
+            assert_eq!(unsalvaged_segments(&copy).count(), open, "{copy:?}");
         }
     }
 
     fn placed(arrivals: &[(u64, bool)], targets: &[(u64, u64)]) -> Vec<Option<usize>> {
-        let arrivals =
-            arrivals.iter().map(|&(bytes, is_sole)| Arrival { bytes, is_sole, allowed: (0..targets.len()).collect() });
+        let arrivals = arrivals.iter().map(|&(bytes, is_sole)| PartitionToPlace {
+            bytes,
+            is_sole,
+            allowed_targets: (0..targets.len()).collect(),
+        });
         let spaces = targets.iter().map(|&(device, free_bytes)| TargetSpace { device, free_bytes });
-        place(&arrivals.collect::<Vec<_>>(), &spaces.collect::<Vec<_>>())
+        choose_targets(&arrivals.collect::<Vec<_>>(), &spaces.collect::<Vec<_>>())
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! responds with the point of divergence. This can take several rounds: if the leader never saw the follower's latest
 //! epoch, the follower steps back one epoch at a time.
 //!
-//! For an election, [`rank`] orders the replicas of a partition, and [`EpochSearch`] helps to find what each one
+//! For an election, [`rank_replicas`] orders the replicas of a partition, and [`EpochSearch`] helps to find what each one
 //! truncates if the best becomes leader. The best log is the one whose last record has the highest leader epoch, and
 //! among those the longest. A longer log that ends in an older epoch holds records that were never committed.
 
@@ -19,9 +19,7 @@ use crate::terms::{LeaderEpoch, Offset, Order};
 /// A follower's log as it is before it fetches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FollowerLog {
-    /// Its first offset.
     pub log_start: Offset,
-    /// Its log end offset, exclusive.
     pub log_end: Offset,
     /// Its leader epochs, without those beyond either end.
     pub epochs: LeaderEpochs,
@@ -30,7 +28,6 @@ pub(crate) struct FollowerLog {
 }
 
 impl FollowerLog {
-    /// Returns a log of which only the offsets are known.
     pub(crate) fn between(log_start: Offset, log_end: Offset) -> Self {
         Self { log_start, log_end, epochs: LeaderEpochs::default(), high_watermark: None }
     }
@@ -41,20 +38,21 @@ impl FollowerLog {
             log.epochs.entries().iter().find(|entry| entry.epoch == epoch)?;
             log.epochs.end_offset(epoch, log.log_end)
         };
-        let mut own = self.epochs.entries().iter().rev();
-        let shared = own.find_map(|entry| Some(end_in(self, entry.epoch)?.min(end_in(leader, entry.epoch)?)));
-        let is_comparable = self.epochs.latest().is_some() && leader.epochs.latest().is_some();
-        let unshared = if is_comparable { leader.log_start } else { leader.log_end };
-        Some(shared.unwrap_or(unshared).max(self.log_start)).filter(|at| *at < self.log_end)
+        let mut newest_first = self.epochs.entries().iter().rev();
+        let common_end =
+            newest_first.find_map(|entry| Some(end_in(self, entry.epoch)?.min(end_in(leader, entry.epoch)?)));
+        // Without a common epoch, the logs differ wherever they overlap. Without epochs, only the ends count.
+        let both_have_epochs = self.epochs.latest().is_some() && leader.epochs.latest().is_some();
+        let cut =
+            common_end.unwrap_or(if both_have_epochs { leader.log_start } else { leader.log_end }).max(self.log_start);
+        (cut < self.log_end).then_some(cut)
     }
 }
 
 /// The leader's current offsets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LeaderOffsets {
-    /// Its first offset.
     pub log_start: Offset,
-    /// Its log end offset, exclusive.
     pub log_end: Offset,
 }
 
@@ -119,47 +117,48 @@ impl TruncationForecast {
 /// Simulates the follower's search for the truncation point. The caller queries the leader for each epoch.
 #[derive(Debug, Clone)]
 pub(crate) struct TruncationSearch {
-    before: FollowerLog,
+    /// The follower's log before any truncation.
+    original: FollowerLog,
     leader: LeaderOffsets,
+    /// The follower's log end offset after the truncations so far. `epochs` is truncated to it too.
     end: Offset,
     epochs: LeaderEpochs,
     cause: Option<TruncationCause>,
-    epoch: Option<LeaderEpoch>,
+    last_common_epoch: Option<LeaderEpoch>,
     done: bool,
 }
 
 impl TruncationSearch {
-    /// Starts a search for the two logs.
     pub(crate) fn new(follower: FollowerLog, leader: LeaderOffsets) -> Self {
         let mut search = Self {
             end: follower.log_end,
             epochs: follower.epochs.clone(),
-            before: follower,
+            original: follower,
             leader,
             cause: None,
-            epoch: None,
+            last_common_epoch: None,
             done: false,
         };
         if search.epochs.latest().is_none() {
-            let start = search.before.log_start;
-            let known = search.before.high_watermark.unwrap_or(start);
-            search.truncate(known.max(start), TruncationCause::HighWatermark);
+            let start = search.original.log_start;
+            let high_watermark = search.original.high_watermark.unwrap_or(start);
+            search.truncate(high_watermark.max(start), TruncationCause::HighWatermark);
             search.done = true;
         }
         search
     }
 
     /// Returns the next epoch to ask the leader about, or `None` when the search is done.
-    pub(crate) fn question(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn next_epoch_to_ask(&self) -> Option<LeaderEpoch> {
         (!self.done).then(|| self.epochs.latest()).flatten()
     }
 
-    /// Takes the leader's answer to `question`, and truncates the simulated log as the follower would. Without a usable
-    /// answer, or if the follower ends before the leader starts, only the offsets are compared, as after
-    /// `OFFSET_OUT_OF_RANGE`.
+    /// Takes the leader's answer for `next_epoch_to_ask`, and truncates the simulated log as the follower would.
+    /// Without a usable answer, or if the follower ends before the leader starts, only the offsets are compared, as
+    /// after `OFFSET_OUT_OF_RANGE`.
     pub(crate) fn answer(&mut self, answer: LeaderAnswer) {
-        let Some(asked) = self.question() else { return };
-        let before = self.end;
+        let Some(asked) = self.next_epoch_to_ask() else { return };
+        let end_before = self.end;
         match (answer.epoch, answer.end) {
             (Some(epoch), Some(end)) if self.end >= self.leader.log_start => {
                 if epoch >= asked && end >= self.end {
@@ -167,36 +166,36 @@ impl TruncationSearch {
                     return;
                 }
                 self.truncate(self.divergence_offset(epoch, end), TruncationCause::Diverged);
-                self.epoch = Some(epoch);
+                self.last_common_epoch = Some(epoch);
             }
             _ if self.leader.log_end < self.end => {
                 self.truncate(self.leader.log_end, TruncationCause::LeaderEndsBefore);
             }
             _ if self.leader.log_start > self.end => {
-                self.end = self.before.log_start;
+                self.end = self.original.log_start;
                 self.cause = Some(TruncationCause::LeaderStartsBehind);
                 self.done = true;
             }
             _ => self.done = true,
         }
         // Kafka does not check a fetch without an epoch. A round that truncates nothing would repeat forever.
-        self.done |= self.end == before || self.epochs.latest().is_none();
+        self.done |= self.end == end_before || self.epochs.latest().is_none();
     }
 
     /// Returns the truncation that follows from the answers so far.
     pub(crate) fn forecast(&self) -> TruncationForecast {
-        let gone = |from: Offset, to: Offset| u64::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
-        let high_watermark = self.before.high_watermark.unwrap_or(Offset::ZERO);
-        let records = gone(self.end, self.before.log_end);
+        let span = |from: Offset, to: Offset| u64::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
+        let high_watermark = self.original.high_watermark.unwrap_or(Offset::ZERO);
+        let records = span(self.end, self.original.log_end);
         TruncationForecast {
-            log_end: self.before.log_end,
+            log_end: self.original.log_end,
             cut_to: match self.cause {
                 Some(TruncationCause::LeaderStartsBehind) => self.leader.log_start,
                 _ => self.end,
             },
             records,
-            acknowledged: gone(self.end.max(self.leader.log_start), high_watermark.min(self.before.log_end)),
-            epoch: if records > 0 { self.epoch } else { None },
+            acknowledged: span(self.end.max(self.leader.log_start), high_watermark.min(self.original.log_end)),
+            epoch: if records > 0 { self.last_common_epoch } else { None },
             cause: if records > 0 { self.cause } else { None },
         }
     }
@@ -216,7 +215,7 @@ impl TruncationSearch {
     }
 
     fn truncate(&mut self, to: Offset, cause: TruncationCause) {
-        let to = to.min(self.end).max(self.before.log_start);
+        let to = to.min(self.end).max(self.original.log_start);
         if to < self.end {
             self.end = to;
             self.epochs.truncate_from_end(to);
@@ -238,7 +237,7 @@ pub(crate) struct RankedReplica {
 }
 
 /// Returns the replicas, best first. Equal ones keep their order.
-pub(crate) fn rank(logs: &[(i32, FollowerLog)]) -> Vec<RankedReplica> {
+pub(crate) fn rank_replicas(logs: &[(i32, FollowerLog)]) -> Vec<RankedReplica> {
     // A log without epochs competes by its end alone. Retention may have deleted all of its records.
     let newest = logs.iter().filter_map(|(_, log)| log.epochs.latest()).max();
     let mut sorted: Vec<_> = logs.iter().collect();
@@ -285,17 +284,15 @@ impl EpochSearch {
     /// `current` is the partition's leader epoch.
     pub(crate) fn new(log: FollowerLog, current: LeaderEpoch) -> Self {
         let stage = if log.log_start < log.log_end && current.0 >= 0 {
-            let high = current.0.min(i32::MAX - 1);
-            SearchStage::Latest { low: 0, high }
+            SearchStage::Latest { low: 0, high: current.0.min(i32::MAX - 1) }
         } else {
             SearchStage::Done
         };
-        let found = Vec::new();
-        Self { log, stage, found }
+        Self { log, stage, found: Vec::new() }
     }
 
     /// Returns the epoch to ask about, or `None` when the search is done.
-    pub(crate) fn question(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn next_epoch_to_ask(&self) -> Option<LeaderEpoch> {
         match self.stage {
             SearchStage::Latest { low, high } => Some(LeaderEpoch(low.midpoint(high))),
             SearchStage::StartOf(epoch) => Some(LeaderEpoch(epoch - 1)),
@@ -309,30 +306,30 @@ impl EpochSearch {
             (SearchStage::Latest { low, high }, _) => {
                 let asked = low.midpoint(high);
                 let (low, high) = answer.map_or((low, asked - 1), |_| (asked + 1, high));
-                if low <= high { SearchStage::Latest { low, high } } else { self.before(high) }
+                if low <= high { SearchStage::Latest { low, high } } else { self.seek_start_of(high) }
             }
             // Below its first epoch, a replica repeats the question and the start of that epoch.
             (SearchStage::StartOf(epoch), Some((earlier, start)))
                 if earlier.0 < epoch && self.found.last().is_none_or(|entry| start < entry.start_offset) =>
             {
-                self.note(epoch, start);
-                if start > self.log.log_start { self.before(earlier.0) } else { SearchStage::Done }
+                self.add_found(epoch, start);
+                if start > self.log.log_start { self.seek_start_of(earlier.0) } else { SearchStage::Done }
             }
             _ => SearchStage::Done,
         };
     }
 
     /// Returns the stage that finds the start of `epoch`. Epoch 0 needs no question: it starts where the log does.
-    fn before(&mut self, epoch: i32) -> SearchStage {
+    fn seek_start_of(&mut self, epoch: i32) -> SearchStage {
         match epoch {
             1.. => return SearchStage::StartOf(epoch),
-            0 => self.note(0, self.log.log_start),
+            0 => self.add_found(0, self.log.log_start),
             _ => {}
         }
         SearchStage::Done
     }
 
-    fn note(&mut self, epoch: i32, start_offset: Offset) {
+    fn add_found(&mut self, epoch: i32, start_offset: Offset) {
         let epoch = LeaderEpoch(epoch);
         self.found.push(EpochEntry { epoch, start_offset });
     }
@@ -370,7 +367,7 @@ mod tests {
         let log = LeaderOffsets { log_start: Offset(start), log_end: Offset(end) };
         let mut search = TruncationSearch::new(follower, log);
         let mut asked = Vec::new();
-        while let Some(epoch) = search.question() {
+        while let Some(epoch) = search.next_epoch_to_ask() {
             asked.push(epoch.0);
             assert!(asked.len() < 100, "{asked:?}");
             let known = leader.entries().iter().rfind(|entry| entry.epoch <= epoch);
@@ -464,7 +461,7 @@ mod tests {
     }
 
     fn ranked(logs: [FollowerLog; 2]) -> Vec<(i32, Option<i64>)> {
-        let ranking = rank(&(1..).zip(logs).collect::<Vec<_>>());
+        let ranking = rank_replicas(&(1..).zip(logs).collect::<Vec<_>>());
         let cut = |replica: &RankedReplica| (replica.broker, replica.truncates_to.map(|at| at.0));
         ranking.iter().map(cut).collect()
     }
@@ -502,7 +499,7 @@ mod tests {
             entries.extend(is_last_empty.then_some((epoch, end)));
             let cache = log(start, end, &entries).epochs;
             let mut search = EpochSearch::new(log(start, end, &[]), LeaderEpoch(epoch + 2));
-            while let Some(asked) = search.question() {
+            while let Some(asked) = search.next_epoch_to_ask() {
                 let floor = cache.entries().iter().rfind(|entry| entry.epoch <= asked);
                 let floor = floor.map_or(asked, |entry| entry.epoch);
                 search.answer(cache.end_offset(asked, Offset(end)).map(|at| (floor, at)));

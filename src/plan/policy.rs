@@ -82,32 +82,32 @@ impl Policy {
     pub(crate) fn forbids(&self, request: PolicyRequest<'_>) -> Option<String> {
         self.forbids_changes()
             .or_else(|| if request.yes_to_all { self.forbids_yes_to_all() } else { None })
-            .or_else(|| {
-                let reason = self.forbids_like_kafka()?;
-                deletes_valid_records(request.plan).then_some(reason)
-            })
+            .or_else(|| self.forbids_like_kafka().filter(|_| deletes_valid_records(request.plan)))
             .or_else(|| self.forbids_class(request.plan.class()?))
-            .or_else(|| {
-                let rule = self.state_dir.as_ref()?;
-                (rule.value != request.state_dir).then(|| only("state dir", rule))
-            })
-            .or_else(|| {
-                // An undo and a move need no quarantine: an undo removes nothing worth keeping, and a move removes only
-                // what it has copied.
-                let rule = self.quarantine.as_ref()?;
-                let other = request.plan.quarantine.as_ref() != Some(&rule.value);
-                let only_moves =
-                    request.plan.act == PlanKind::Move || request.plan.has_move() && !request.plan.deletes_kept_data();
-                let keeps = request.plan.undoes.is_none() && !only_moves;
-                (other && keeps).then(|| only("quarantine", rule))
-            })
+            .or_else(|| self.forbids_state_dir(request.state_dir))
+            .or_else(|| self.forbids_quarantine_of(request.plan))
+    }
+
+    fn forbids_state_dir(&self, state_dir: &Path) -> Option<String> {
+        let rule = self.state_dir.as_ref()?;
+        (rule.value != state_dir).then(|| required_dir_text("state dir", rule))
+    }
+
+    fn forbids_quarantine_of(&self, plan: &RecoveryPlan) -> Option<String> {
+        let rule = self.quarantine.as_ref()?;
+        // The quarantine holds a plan's backup. An undo needs none, and a move removes only what it has copied.
+        let only_moves = plan.act == PlanKind::Move || plan.has_move() && !plan.deletes_kept_data();
+        let needs_quarantine = plan.undoes.is_none() && !only_moves;
+        let uses_another = plan.quarantine.as_ref() != Some(&rule.value);
+        (needs_quarantine && uses_another).then(|| required_dir_text("quarantine", rule))
     }
 }
 
-fn only(what: &str, rule: &Rule<PathBuf>) -> String {
+fn required_dir_text(what: &str, rule: &Rule<PathBuf>) -> String {
     format!("the {what} must be {} ({})", rule.value.display(), rule.place)
 }
 
+/// Checks whether the operator has decided (`accepted`) on a log whose recovery would delete valid records (`Ask`).
 fn deletes_valid_records(plan: &RecoveryPlan) -> bool {
     plan.partitions().any(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted))
 }

@@ -8,12 +8,12 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::cleanup::DeletionCost;
-use super::evacuation::{Evacuation, unsalvaged};
+use super::evacuation::{Evacuation, unsalvaged_segments};
 use super::loss::ACCEPTED_LOSSES;
 use super::metadata::MetadataMethod;
 use super::step::Quarantine;
 use super::{Class, DirRepair, DirUndo, ReplicaEvidence, Step, TruncationTarget, Verdict};
-use crate::format::file_name::PartitionFile;
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, SegmentLimits, SegmentScan, Shortcut};
 use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
@@ -78,7 +78,6 @@ impl SegmentSummary {
         }
     }
 
-    /// Returns how many of its bytes the recovery has skipped.
     pub(crate) fn skipped_bytes(&self) -> u64 {
         match self.shortcut {
             Some(Shortcut::Skipped(bytes)) => bytes,
@@ -143,6 +142,13 @@ impl PartitionPlan {
     /// Checks whether an apply changes files of this partition.
     pub(crate) fn is_changed(&self) -> bool {
         self.verdict.is_applied() && !self.steps.is_empty()
+    }
+
+    /// Checks whether the dir is a replica that the broker serves: not the metadata log, and without a suffix such as
+    /// `-delete`.
+    pub(super) fn is_served_replica(&self) -> bool {
+        let name = DirName::parse(&self.dir_name);
+        matches!(name, DirName::Normal(_)) && !name.is_cluster_metadata()
     }
 
     /// Returns how many unflushed bytes the recovery has skipped.
@@ -258,7 +264,6 @@ pub struct LogDirPlan {
 }
 
 impl LogDirPlan {
-    /// Returns an empty plan for a log dir.
     pub(crate) fn empty(path: PathBuf) -> Self {
         Self {
             path,
@@ -278,7 +283,6 @@ impl LogDirPlan {
         }
     }
 
-    /// Returns the stamp of the top-level file `name`.
     pub(crate) fn stamp(&self, name: &str) -> Option<&FileStamp> {
         self.stamps.iter().find(|stamp| stamp.name == name)
     }
@@ -340,7 +344,6 @@ impl RecoveryPlan {
         self.log_dirs.iter().flat_map(|dir| &dir.partitions)
     }
 
-    /// Checks whether the plan is a recovery, and not the undo of one.
     pub(crate) fn is_recovery(&self) -> bool {
         self.act == PlanKind::Recover && self.undoes.is_none()
     }
@@ -354,7 +357,7 @@ impl RecoveryPlan {
     /// Returns whether the result depends on the Kafka version, so that applying the plan requires a known one.
     ///
     /// That holds for a recovery, a truncation and the deletion of a log's oldest segments. It does not hold for an
-    /// undo, a move, preflight fixes, or the deletion of stale files and stray replicas.
+    /// undo, a move, preflight fixes, a compaction, or the deletion of stale files and stray replicas.
     pub(crate) fn needs_kafka_version(&self) -> bool {
         let deletes_segments = |log: &PartitionPlan| {
             matches!(&log.verdict, Verdict::Delete(deletion)
@@ -380,29 +383,9 @@ impl RecoveryPlan {
             let has_steps = has_dir_repairs || self.partitions().any(|log| !log.steps.is_empty());
             return has_steps.then(|| method.class());
         }
-        let of_partition = |plan: &PartitionPlan| match &plan.verdict {
-            // No records are deleted.
-            Verdict::Ask(ask) if ask.decided == OnLoss::Leave => Some(Class::B),
-            Verdict::Ask(ask) if ask.accepted => Some(Class::C),
-            Verdict::Truncate(cut) if cut.lost_bytes > 0 || cut.asked.uses_checkpoint() => Some(Class::C),
-            Verdict::Delete(_) if plan.purged_plan().is_some() => Some(Class::B),
-            Verdict::Delete(_) if plan.deletes_unrecognized() => Some(Class::C),
-            Verdict::Delete(deletion) => Some(deletion.cost.class()),
-            Verdict::Salvage(salvage) if salvage.lost_records() > 0 => Some(Class::C),
-            Verdict::Salvage(salvage) => {
-                let steps = plan.steps.iter();
-                let others = steps.filter(|step| salvage.rewrite_of(&step.file).is_none());
-                others.map(step_class).max().or(Some(Class::A))
-            }
-            Verdict::Move(relocation) => Some(relocation.class()),
-            verdict if verdict.is_applied() => plan.steps.iter().map(step_class).max(),
-            _ => None,
-        };
-        let of_logs = self.partitions().filter_map(of_partition).max();
-        of_logs.max(has_dir_repairs.then_some(Class::A))
+        self.partitions().filter_map(partition_class).max().max(has_dir_repairs.then_some(Class::A))
     }
 
-    /// Checks whether this plan records that losses are accepted.
     pub(crate) fn accepts_losses(&self) -> bool {
         let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
         self.undoes.is_none()
@@ -416,8 +399,8 @@ impl RecoveryPlan {
     /// Returns the parts of this plan if it is an evacuation: a move whose first log dir is on a failed disk.
     pub(crate) fn evacuation(&self) -> Option<Evacuation<'_>> {
         let (source, others) = self.log_dirs.split_first()?;
-        let config = self.config_change()?;
-        (self.act == PlanKind::Move).then_some(Evacuation { source, others, config })
+        let config_change = self.config_change()?;
+        (self.act == PlanKind::Move).then_some(Evacuation { source, others, config_change })
     }
 
     /// Returns the instruction that takes an evacuated log dir out of the broker's configuration.
@@ -428,7 +411,32 @@ impl RecoveryPlan {
 
     /// Checks whether this plan salvages a copy that an evacuation made.
     pub(crate) fn salvages_copy(&self) -> bool {
-        self.act == PlanKind::Salvage && (self.partitions()).any(|log| unsalvaged(&log.stamps).next().is_some())
+        self.act == PlanKind::Salvage
+            && (self.partitions()).any(|log| unsalvaged_segments(&log.stamps).next().is_some())
+    }
+}
+
+/// Returns the class of one partition's steps, or `None` if an apply does not run them. `purged_plan` is set if they
+/// delete an earlier plan's backup, and `deletes_unrecognized` if a file may be another program's data.
+fn partition_class(plan: &PartitionPlan) -> Option<Class> {
+    match &plan.verdict {
+        // `Ask` means that Kafka's recovery would delete valid records. `Leave` deletes none, but keeps the damage.
+        Verdict::Ask(ask) if ask.decided == OnLoss::Leave => Some(Class::B),
+        Verdict::Ask(ask) if ask.accepted => Some(Class::C),
+        // A target from the checkpointed high watermark can be 5 s old, so acknowledged records may be after it.
+        Verdict::Truncate(cut) if cut.lost_bytes > 0 || cut.asked.uses_checkpoint() => Some(Class::C),
+        Verdict::Delete(_) if plan.purged_plan().is_some() => Some(Class::B),
+        Verdict::Delete(_) if plan.deletes_unrecognized() => Some(Class::C),
+        Verdict::Delete(deletion) => Some(deletion.cost.class()),
+        Verdict::Salvage(salvage) if salvage.lost_records() > 0 => Some(Class::C),
+        Verdict::Salvage(salvage) => {
+            // The rewritten segments lose no record, so only the recovery's steps on other files can raise the class.
+            let recovery_steps = plan.steps.iter().filter(|step| salvage.rewrite_of(&step.file).is_none());
+            recovery_steps.map(step_class).max().or(Some(Class::A))
+        }
+        Verdict::Move(relocation) => Some(relocation.class()),
+        verdict if verdict.is_applied() => plan.steps.iter().map(step_class).max(),
+        _ => None,
     }
 }
 
@@ -508,13 +516,10 @@ impl Default for RecoveryConfig {
 }
 
 impl RecoveryConfig {
-    /// Returns whether a `cleanup.policy` value contains `compact`.
     pub(crate) fn is_compact(cleanup_policy: &str) -> bool {
-        let mut policies = cleanup_policy.split(',');
-        policies.any(|policy| policy.trim().eq_ignore_ascii_case("compact"))
+        cleanup_policy.split(',').any(|policy| policy.trim().eq_ignore_ascii_case("compact"))
     }
 
-    /// Returns the settings that a segment scan needs.
     pub(crate) fn limits(&self) -> SegmentLimits {
         SegmentLimits { index_interval_bytes: self.index_interval_bytes, segment_index_bytes: self.segment_index_bytes }
     }
@@ -560,12 +565,10 @@ impl RecoveryInputs {
         self.stop == StopState::Clean
     }
 
-    /// Returns the checkpointed recovery point, or 0 if there is none.
     pub(crate) fn recovery_point_or_zero(&self) -> Offset {
         self.recovery_point.unwrap_or(Offset::ZERO)
     }
 
-    /// Returns the checkpointed log start offset, or 0 if there is none.
     pub(crate) fn log_start_or_zero(&self) -> Offset {
         self.log_start_offset.unwrap_or(Offset::ZERO)
     }

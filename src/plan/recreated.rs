@@ -42,7 +42,7 @@ impl PartitionPast {
     /// Checks whether the partition's dir was deleted after the checkpoint was written. File times alone do not show
     /// that, because a copy changes them. `current` inspects the present dir, and `is_copy` tells whether the log dir
     /// was copied. Both are called only if there is a sign of a deletion.
-    pub(crate) fn is_of_deleted_dir(
+    pub(crate) fn is_checkpoint_of_deleted_dir(
         &self,
         current: impl FnOnce() -> Option<CurrentDir>,
         is_copy: impl FnOnce() -> bool,
@@ -56,10 +56,10 @@ impl PartitionPast {
             None => false,
             Some(CurrentDir::Absent) => self.has_deleted_dir || dropped_at.is_some() && !is_copy(),
             Some(CurrentDir::CreatedAt(created)) => {
-                let is_by_kafka =
+                let matches_metadata_log =
                     self.recreated_at.is_some_and(|time| time.0.abs_diff(created / 1_000_000) <= CREATION_MS);
                 // The entry is of an earlier dir if the present one was created after the entry was written or dropped.
-                let since = if is_replaced || is_by_kafka { self.checkpointed_at } else { dropped_at };
+                let since = if is_replaced || matches_metadata_log { self.checkpointed_at } else { dropped_at };
                 since.is_some_and(|since| created > since) && !is_copy()
             }
         }
@@ -69,6 +69,7 @@ impl PartitionPast {
 /// Checks whether the file times show only the order in which the log dir was copied.
 ///
 /// Kafka writes the local time into a comment of `meta.properties`. If the file has another time, a copy has set it.
+/// The times are those of that file and of the high watermark checkpoint. Returns `None` without such a comment.
 pub(crate) fn has_times_of_copy(meta_properties: &[u8], modified_ns: i64, watermarks_ns: i64) -> Option<bool> {
     /// Time zones differ by multiples of this many seconds.
     const ZONE_STEP: i64 = 900;
@@ -79,6 +80,7 @@ pub(crate) fn has_times_of_copy(meta_properties: &[u8], modified_ns: i64, waterm
     let [modified, checkpointed] = [modified_ns, watermarks_ns].map(|nanos| nanos / 1_000_000_000);
     let text = String::from_utf8_lossy(meta_properties);
     let comments = text.lines().filter(|line| line.starts_with('#'));
+    // The time zone is unknown, so only the minute and the second are compared.
     let stated = comments.flat_map(str::split_whitespace).find_map(|word| {
         let (minute, second) = word.split_once(':')?.1.split_once(':')?;
         Some(60 * i64::from(minute.parse::<u8>().ok()?) + i64::from(second.parse::<u8>().ok()?))
@@ -102,15 +104,15 @@ mod tests {
 
     #[test]
     fn a_dir_is_of_a_new_topic_only_if_it_is_newer_than_the_deletion() {
-        let is_new = |created| DROPPED.is_of_deleted_dir(|| Some(CurrentDir::CreatedAt(created)), || false);
+        let is_new = |created| DROPPED.is_checkpoint_of_deleted_dir(|| Some(CurrentDir::CreatedAt(created)), || false);
         assert_eq!([is_new(15), is_new(25)], [false, true]);
     }
 
     #[test]
     fn the_times_of_a_copy_prove_no_deletion() {
         for current in [CurrentDir::Absent, CurrentDir::CreatedAt(25)] {
-            assert!(DROPPED.is_of_deleted_dir(|| Some(current), || false));
-            assert!(!DROPPED.is_of_deleted_dir(|| Some(current), || true));
+            assert!(DROPPED.is_checkpoint_of_deleted_dir(|| Some(current), || false));
+            assert!(!DROPPED.is_checkpoint_of_deleted_dir(|| Some(current), || true));
         }
     }
 }

@@ -57,7 +57,6 @@ pub(crate) struct RelocationInputs {
     pub immovable: Option<String>,
     /// Whether both log dirs are on the same file system and the same mount.
     pub same_volume: bool,
-    /// What the target has under the partition's name.
     pub target: TargetCopy,
     /// The log dir that has a `-future` directory of the partition, if any.
     pub future_in: Option<PathBuf>,
@@ -139,18 +138,14 @@ pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> PartitionPlan {
         StepAction::CopyOut { len, .. } => Some(len),
         _ => None,
     });
-    let evidence = inputs.replicas.as_ref();
+    let freed = if is_plain_rename(inputs) { 0 } else { inputs.files.iter().map(|file| file.allocated).sum() };
     plan.verdict = Verdict::Move(Relocation {
         to: inputs.to.clone(),
         aside: inputs.aside.clone(),
         copied_bytes: copied.sum(),
-        freed: if inputs.same_volume && inputs.target == TargetCopy::Nothing {
-            0
-        } else {
-            inputs.files.iter().map(|file| file.allocated).sum()
-        },
-        last_copy: evidence.is_none_or(|of| of.others().next().is_none()),
-        bytes: logs(inputs).map(|file| file.len).sum(),
+        freed,
+        last_copy: inputs.replicas.as_ref().is_none_or(|evidence| evidence.other_in_sync().next().is_none()),
+        bytes: log_files(inputs).map(|file| file.len).sum(),
     });
     plan.findings = findings(inputs);
     plan
@@ -175,14 +170,13 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
             CommandLine::cleanup().stale_files()
         ));
     }
-    let mut files = inputs.files.iter();
-    if let Some(file) = files.clone().find(|file| !file.is_plain) {
+    if let Some(file) = inputs.files.iter().find(|file| !file.is_plain) {
         return Some(format!("{} is not a regular file", file.name));
     }
     let unfinished = |file: &&SourceFile| {
         matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
     };
-    if let Some(file) = files.find(unfinished) {
+    if let Some(file) = inputs.files.iter().find(unfinished) {
         return Some(format!(
             "{} is part of an interrupted compaction or split: recover the partition first",
             file.name
@@ -197,21 +191,28 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
     if inputs.replicas.is_none() {
         return Some(UNKNOWN_ISR.to_owned());
     }
-    let (bytes, count) = needed(inputs);
+    lack_of_space(inputs)
+}
+
+/// Returns the reason why the copy does not fit on the target's volume, if there is one.
+fn lack_of_space(inputs: &RelocationInputs) -> Option<String> {
+    if inputs.same_volume || inputs.target == TargetCopy::Whole {
+        return None;
+    }
+    let to = inputs.to.display();
+    let copied = inputs.files.iter().filter(|file| is_copied(file));
+    let bytes: u64 = copied.clone().map(|file| file.allocated).sum();
     if let Some(free) = inputs.free_bytes.filter(|free| *free < bytes) {
         return Some(format!("the volume of {to} has {} free but needs {}", size_text(free), size_text(bytes)));
     }
-    let inodes = inputs.free_inodes.filter(|free| *free < count);
-    inodes.map(|free| format!("the volume of {to} has {free} inodes free but needs {count}"))
+    // The new directory takes an inode too.
+    let inodes = copied.count() as u64 + 1;
+    let free = inputs.free_inodes?;
+    (free < inodes).then(|| format!("the volume of {to} has {free} inodes free but needs {inodes}"))
 }
 
-/// Returns the bytes and inodes that the copy needs.
-fn needed(inputs: &RelocationInputs) -> (u64, u64) {
-    if inputs.same_volume || inputs.target == TargetCopy::Whole {
-        return (0, 0);
-    }
-    let copied = inputs.files.iter().filter(|file| is_copied(file));
-    copied.fold((0, 1), |(bytes, count), file| (bytes + file.allocated, count + 1))
+fn is_plain_rename(inputs: &RelocationInputs) -> bool {
+    inputs.same_volume && inputs.target == TargetCopy::Nothing
 }
 
 /// `.deleted` files are not copied, because Kafka removes them at startup.
@@ -219,14 +220,13 @@ fn is_copied(file: &SourceFile) -> bool {
     PartitionFile::parse(&file.name) != PartitionFile::Deleted
 }
 
-fn logs(inputs: &RelocationInputs) -> impl Iterator<Item = &SourceFile> {
-    let files = inputs.files.iter();
-    files.filter(|file| PartitionFile::parse(&file.name).is_log())
+fn log_files(inputs: &RelocationInputs) -> impl Iterator<Item = &SourceFile> {
+    inputs.files.iter().filter(|file| PartitionFile::parse(&file.name).is_log())
 }
 
 /// Returns the log start offset: the first base offset, or the checkpointed offset if that is higher.
 fn log_start(inputs: &RelocationInputs) -> Option<Offset> {
-    let bases = logs(inputs).filter_map(|file| leading_offset(&file.name));
+    let bases = log_files(inputs).filter_map(|file| leading_offset(&file.name));
     let first = bases.min()?;
     Some(inputs.log_start_offset.unwrap_or(first).max(first))
 }
@@ -236,7 +236,7 @@ fn log_start(inputs: &RelocationInputs) -> Option<Offset> {
 fn steps(inputs: &RelocationInputs, name: &str) -> Vec<Step> {
     let RelocationInputs { from, to, aside, .. } = inputs;
     let move_dir = |from, to, reason| move_step(name, StepAction::MoveDir { from, to }, reason);
-    if inputs.same_volume && inputs.target == TargetCopy::Nothing {
+    if is_plain_rename(inputs) {
         return vec![move_dir(from.join(name), to.join(name), "both log dirs are on the same volume")];
     }
     let mut steps = Vec::new();
@@ -259,7 +259,7 @@ fn steps(inputs: &RelocationInputs, name: &str) -> Vec<Step> {
 /// Returns a step of a move or an evacuation. A step on a directory waits until the earlier ones are durable.
 pub(crate) fn move_step(file: &str, action: StepAction, reason: &str) -> Step {
     let after_sync = matches!(action, StepAction::MoveDir { .. } | StepAction::RemoveDir);
-    Step { file: file.to_owned(), action, quarantine: Quarantine::Regenerable, after_sync, reason: reason.to_owned() }
+    Step { after_sync, ..Step::new(file, action, Quarantine::Regenerable, reason) }
 }
 
 fn findings(inputs: &RelocationInputs) -> Vec<Finding> {

@@ -45,8 +45,7 @@ pub struct ReplicaEvidence {
 }
 
 impl ReplicaEvidence {
-    /// Returns the in-sync brokers other than this one.
-    pub(crate) fn others(&self) -> impl Iterator<Item = i32> + '_ {
+    pub(crate) fn other_in_sync(&self) -> impl Iterator<Item = i32> + '_ {
         self.isr.iter().copied().filter(|id| self.broker != Some(*id))
     }
 
@@ -67,7 +66,7 @@ impl ReplicaEvidence {
             Some((_, end)) => format!("{id} (log end offset {end})"),
             None => id.to_string(),
         };
-        let others: Vec<String> = self.others().map(describe).collect();
+        let others: Vec<String> = self.other_in_sync().map(describe).collect();
         match others.as_slice() {
             [] => None,
             [one] => Some(format!("broker {one}")),
@@ -84,16 +83,16 @@ impl ReplicaEvidence {
             return Some("the id of this broker is unknown".to_owned());
         };
         let source = self.source(now);
-        if self.others().next().is_none() {
+        if self.other_in_sync().next().is_none() {
             return Some(format!("this may be the last copy: no other replica is in sync {source}"));
         }
         if self.isr.contains(&broker) {
-            let ask = match self.source {
+            let advice = match self.source {
                 EvidenceSource::Disk => ". Check the running cluster with --bootstrap HOST:PORT",
                 EvidenceSource::Cluster | EvidenceSource::ZooKeeper => "",
             };
             return Some(format!(
-                "this broker is in the ISR {source}, so it could become leader with an empty log{ask}"
+                "this broker is in the ISR {source}, so it could become leader with an empty log{advice}"
             ));
         }
         (self.source != EvidenceSource::Disk && self.leader.is_none())
@@ -101,7 +100,7 @@ impl ReplicaEvidence {
     }
 
     /// Describes which other brokers are in sync, and how old that evidence is.
-    pub(crate) fn elsewhere(&self, now: Timestamp) -> String {
+    pub(crate) fn in_sync_text(&self, now: Timestamp) -> String {
         let others = self.others_text().map(|text| format!("{text}; their data was not verified"));
         let others = others.as_deref().unwrap_or("no other broker");
         format!("in sync {}: {others}", self.source(now))
@@ -128,11 +127,10 @@ impl ReplicaEvidence {
 fn replica_advice(finding: &Finding) -> Option<String> {
     use FindingCode as Code;
     // The repair options of a recovery say whether the leader can replace damaged records.
-    if finding.severity == Severity::Routine || finding.damage.is_some() || finding.is_cut() {
+    if finding.severity == Severity::Routine || finding.damage.is_some() || finding.removes_bytes() {
         return None;
     }
-    let file = finding.file.as_deref().map(PartitionFile::parse);
-    let is_segment = file.is_some_and(|file| file.is_log());
+    let is_segment = finding.file.as_deref().is_some_and(|name| PartitionFile::parse(name).is_log());
     Some(match finding.code {
         Code::Refused if finding.severity == Severity::Fatal => {
             format!("{} shows whether Kafka can refetch it from the leader", CommandLine::recover())

@@ -29,7 +29,7 @@ pub(crate) struct PartitionSample {
     pub(crate) partition: Option<TopicPartition>,
     /// A segment that was not read at its current size has the time of its file.
     pub(crate) segments: Vec<SegmentFacts>,
-    pub(crate) stale: Vec<StaleSegment>,
+    pub(crate) stale_segments: Vec<StaleSegment>,
     /// This is known if the active segment was read at its current size.
     pub(crate) tail: Option<LogTail>,
     /// The three offsets are those of the checkpoints.
@@ -51,7 +51,7 @@ impl PartitionSample {
     }
 
     /// Returns the segments that Kafka would recover after a crash.
-    pub(crate) fn unflushed(&self) -> impl Iterator<Item = &SegmentFacts> {
+    pub(crate) fn unflushed_segments(&self) -> impl Iterator<Item = &SegmentFacts> {
         let first = self.segments.iter().rposition(|segment| Some(segment.base_offset) <= self.recovery_point);
         self.segments.iter().skip(first.unwrap_or(0))
     }
@@ -60,31 +60,32 @@ impl PartitionSample {
     /// unless the segment has grown, and a high watermark that the broker reported stays until the checkpoint passes
     /// it.
     pub(crate) fn apply_to(&self, log: &mut LogFacts) {
-        let with_time = |new: &SegmentFacts| match SegmentFacts::find(&log.segments, new.base_offset) {
+        let keeping_batch_time = |new: &SegmentFacts| match SegmentFacts::find(&log.segments, new.base_offset) {
             Some(read) if new.time_source == TimeSource::FileTime && read.bytes >= new.bytes => {
                 SegmentFacts { largest_timestamp: read.largest_timestamp, time_source: read.time_source, ..*new }
             }
             _ => *new,
         };
-        log.segments = self.segments.iter().map(with_time).collect();
-        log.leftovers.clone_from(&self.stale);
+        log.segments = self.segments.iter().map(keeping_batch_time).collect();
+        log.leftovers.clone_from(&self.stale_segments);
         let base = |segment: &SegmentFacts| segment.base_offset;
         let start = self.segments.first().map(base).max(self.log_start);
         log.log_start_offset = log.log_start_offset.max(start.unwrap_or_default());
         log.recovered_from = log.recovered_from.map(|known| self.recovery_point.unwrap_or(known));
         if let Some(tail) = self.tail {
-            (log.log_end_offset, log.active_since) = (Some(tail.log_end), tail.active_since);
+            log.log_end_offset = Some(tail.log_end);
+            log.active_since = tail.active_since;
         } else {
-            let least = self.segments.last().map_or_default(base);
-            log.log_end_offset = log.log_end_offset.map(|known| known.max(least));
+            let active_base = self.segments.last().map_or_default(base);
+            log.log_end_offset = log.log_end_offset.map(|known| known.max(active_base));
         }
         let Some(end) = log.log_end_offset else { return };
         log.high_watermark = match (log.high_watermark, self.high_watermark) {
             (HighWatermark::SoleInSync(_), _) => HighWatermark::SoleInSync(end),
-            (HighWatermark::Reported(reported), written) if written <= Some(reported) => {
+            (HighWatermark::Reported(reported), checkpointed) if checkpointed <= Some(reported) => {
                 HighWatermark::Reported(reported.min(end))
             }
-            (_, Some(written)) => HighWatermark::Checkpoint(written.min(end).max(log.log_start_offset)),
+            (_, Some(checkpointed)) => HighWatermark::Checkpoint(checkpointed.min(end).max(log.log_start_offset)),
             (known, None) => known,
         };
     }

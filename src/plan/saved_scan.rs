@@ -65,8 +65,8 @@ pub(crate) struct CrashReads {
 }
 
 impl CrashReads {
-    /// Returns `None` if the plan has no segment that is large enough to skip.
-    pub(crate) fn of(plan: &RecoveryPlan) -> Option<Self> {
+    /// Adds up the scanned segments of `plan`. Returns `None` if no segment is large enough to skip a part of it.
+    pub(crate) fn of_plan(plan: &RecoveryPlan) -> Option<Self> {
         let mut unflushed_bytes = 0;
         let mut unchecked_bytes = 0;
         let mut full_reads = BTreeMap::new();
@@ -107,7 +107,9 @@ impl SavedScanUse {
     pub(crate) fn add_unused(&mut self, reason: UnusedReason, bytes: u64) {
         let at = self.unused_scans.partition_point(|unused| unused.reason < reason);
         match self.unused_scans.get_mut(at).filter(|unused| unused.reason == reason) {
-            Some(known) => (known.segments, known.bytes) = (known.segments + 1, known.bytes + bytes),
+            Some(unused) => {
+                *unused = UnusedScans { reason, segments: unused.segments + 1, bytes: unused.bytes + bytes }
+            }
             None => self.unused_scans.insert(at, UnusedScans { reason, segments: 1, bytes }),
         }
     }
@@ -118,7 +120,7 @@ impl SavedScanUse {
     }
 
     /// Checks whether any batch was taken as valid without being read.
-    pub(crate) fn was_trusted(&self) -> bool {
+    pub(crate) fn has_skipped_reads(&self) -> bool {
         self.unchecked_bytes() > 0
             || self.skipped_bytes.is_some()
             || self.unused_scans.iter().any(|unused| unused.reason == UnusedReason::BatchesNeeded)

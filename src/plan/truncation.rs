@@ -27,7 +27,6 @@ pub enum TruncationTarget {
 }
 
 impl TruncationTarget {
-    /// Returns a description of the target, for display.
     pub(crate) fn label(self) -> String {
         match self {
             Self::Offset(offset) => format!("offset {offset}"),

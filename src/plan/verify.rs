@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use super::PartitionPlan;
+use super::{PartitionPlan, SegmentSummary};
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::terms::{CommandLine, Timestamp};
 
 /// How far a timestamp may be in the future, in ms.
-const FUTURE_MS: i64 = 3_600_000;
+const MAX_FUTURE_MS: i64 = 3_600_000;
 
 /// An index file to rebuild.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,15 +22,13 @@ pub(crate) struct WrongIndex {
 /// Returns the gaps, overlaps and future timestamps of a fully scanned log.
 pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for [one, next] in log.segments.array_windows() {
+    for [segment, next] in log.segments.array_windows() {
         // A damaged segment already has its own finding.
-        let is_whole = one.valid_bytes == Some(one.bytes) && one.bytes > 0;
+        let is_whole = segment.valid_bytes == Some(segment.bytes) && segment.bytes > 0;
         if !is_whole {
             continue;
         }
-        let Some(end) = one.next_offset else {
-            continue;
-        };
+        let Some(end) = segment.next_offset else { continue };
         // A wrong base offset explains the gap or overlap, and has its own finding.
         let is_explained = log.findings.iter().any(|finding| {
             finding.code == FindingCode::BaseOffsetCorrupt
@@ -45,52 +43,42 @@ pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Findin
                 "The previous segment ends at offset {end}, after this segment's base offset. \
                  Kafka serves the overlapping records twice."
             );
-            findings.push(
-                Finding::new(FindingCode::OffsetsGoBack, Severity::Loss, text)
-                    .file(file)
-                    .offset(next.base_offset)
-                    .next(format!("Check both segments for duplicate records with {}.", CommandLine::dump())),
-            );
+            let advice = format!("Check both segments for duplicate records with {}.", CommandLine::dump());
+            let finding = Finding::new(FindingCode::OffsetsGoBack, Severity::Loss, text);
+            findings.push(finding.file(file).offset(next.base_offset).next(advice));
         } else if end < next.base_offset && !log.config.compact {
             let text = format!(
                 "Offsets {end} to {} are missing between this segment and the previous one.",
                 next.base_offset.plus(-1)
             );
-            findings.push(
-                Finding::new(FindingCode::SegmentDropped, Severity::Loss, text)
-                    .file(file)
-                    .offset(end)
-                    .loses(0, None)
-                    .next("A segment was deleted or truncated. Restore it from a backup, if you have one."),
-            );
+            let advice = "A segment was deleted or truncated. Restore it from a backup, if you have one.";
+            let finding = Finding::new(FindingCode::SegmentDropped, Severity::Loss, text);
+            findings.push(finding.file(file).offset(end).loses(0, None).next(advice));
         }
     }
-    for segment in &log.segments {
-        if let Some(largest) = segment.largest_timestamp
-            && largest.0 > now.0.saturating_add(FUTURE_MS)
-        {
-            let text = format!(
-                "The segment's largest timestamp is in the future ({}). Time-based retention \
-                 keeps it and all later segments until then.",
-                largest.utc_text()
-            );
-            findings.push(
-                Finding::new(FindingCode::FutureTimestamp, Severity::Warning, text)
-                    .file(segment_file_name(segment.base_offset, FileKind::Log))
-                    .next(
-                        "Check the producers' clocks. Set message.timestamp.after.max.ms to \
-                         reject such records.",
-                    ),
-            );
-        }
-    }
+    findings.extend(log.segments.iter().filter_map(|segment| future_timestamp(segment, now)));
     findings
+}
+
+fn future_timestamp(segment: &SegmentSummary, now: Timestamp) -> Option<Finding> {
+    let largest = segment.largest_timestamp?;
+    if largest.0 <= now.0.saturating_add(MAX_FUTURE_MS) {
+        return None;
+    }
+    let text = format!(
+        "The segment's largest timestamp is in the future ({}). Time-based retention \
+         keeps it and all later segments until then.",
+        largest.utc_text()
+    );
+    let file = segment_file_name(segment.base_offset, FileKind::Log);
+    let next = "Check the producers' clocks. Set message.timestamp.after.max.ms to reject such records.";
+    Some(Finding::new(FindingCode::FutureTimestamp, Severity::Warning, text).file(file).next(next))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{RecoveryConfig, SegmentSummary, Verdict};
+    use crate::plan::{RecoveryConfig, Verdict};
     use crate::terms::Offset;
 
     fn log(segments: &[(i64, i64)], compact: bool) -> PartitionPlan {

@@ -5,7 +5,7 @@
 const NOT_DETECTED: &str = "not detected";
 
 /// Returns the source of a version that was guessed. `basis` says how.
-pub(crate) fn guessed(basis: &str) -> String {
+pub(crate) fn source_of_guess(basis: &str) -> String {
     format!("{basis}, {NOT_DETECTED}")
 }
 
@@ -27,7 +27,7 @@ mod tests {
         ] {
             assert!(is_stored_guess(source), "{source}");
         }
-        assert_eq!(guessed("newest known"), "newest known, not detected");
+        assert_eq!(source_of_guess("newest known"), "newest known, not detected");
     }
 
     #[test]

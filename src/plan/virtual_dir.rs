@@ -29,12 +29,11 @@ pub struct DirEntry {
     pub stamp: FileStamp,
 }
 
-/// A file of the virtual dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum VirtualFile {
     /// Bytes of the file `source` on disk. `start` is nonzero only for a piece of a split segment.
     OnDisk { source: String, start: u64, len: u64 },
-    /// New bytes.
+    /// Bytes that the plan writes.
     New(StepContent),
     /// A sparse file with this many zero bytes.
     Zeros(u64),
@@ -60,8 +59,9 @@ pub(super) struct VirtualDir {
     /// The offsets of the snapshots that are named as Kafka names them.
     snapshots: UndoMap<Offset, ()>,
     /// The other names that end in `.snapshot`, each with its offset if the name has one.
-    odd_snapshots: UndoMap<String, Option<Offset>>,
-    taken: BTreeSet<String>,
+    misnamed_snapshots: UndoMap<String, Option<Offset>>,
+    /// The names of the entries that are not regular files.
+    irregular_names: BTreeSet<String>,
 }
 
 impl VirtualDir {
@@ -73,7 +73,7 @@ impl VirtualDir {
                 let file = VirtualFile::OnDisk { source: name.clone(), start: 0, len: entry.stamp.len };
                 dir.put(name, file);
             } else {
-                dir.taken.insert(name);
+                dir.irregular_names.insert(name);
             }
         }
         dir.mark();
@@ -84,14 +84,14 @@ impl VirtualDir {
     pub(super) fn mark(&mut self) {
         self.files.mark();
         self.snapshots.mark();
-        self.odd_snapshots.mark();
+        self.misnamed_snapshots.mark();
     }
 
     /// Reverts all changes since the last mark.
     pub(super) fn roll_back(&mut self) {
         self.files.roll_back();
         self.snapshots.roll_back();
-        self.odd_snapshots.roll_back();
+        self.misnamed_snapshots.roll_back();
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&VirtualFile> {
@@ -102,9 +102,8 @@ impl VirtualDir {
         self.files.contains_key(name)
     }
 
-    /// Returns whether an entry that is not a regular file has this name.
-    pub(super) fn is_taken(&self, name: &str) -> bool {
-        self.taken.contains(name)
+    pub(super) fn has_irregular(&self, name: &str) -> bool {
+        self.irregular_names.contains(name)
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
@@ -127,34 +126,32 @@ impl VirtualDir {
     }
 
     /// Returns the other names that end in `.snapshot`, each with its offset if the name has one.
-    pub(super) fn odd_snapshots(&self) -> impl Iterator<Item = (&str, Option<Offset>)> {
-        self.odd_snapshots.iter().map(|(name, offset)| (name.as_str(), *offset))
+    pub(super) fn misnamed_snapshots(&self) -> impl Iterator<Item = (&str, Option<Offset>)> {
+        self.misnamed_snapshots.iter().map(|(name, offset)| (name.as_str(), *offset))
     }
 
     pub(super) fn remove(&mut self, name: &str) {
         self.take(name);
     }
 
-    /// Gives `name` new bytes.
     pub(super) fn write(&mut self, name: &str, content: StepContent) -> Result<(), NotAFile> {
         self.insert(name, VirtualFile::New(content))
     }
 
-    /// Truncates `name` to `len` bytes if it is longer.
     pub(super) fn truncate(&mut self, name: &str, len: u64) {
-        let cut = match self.files.get(name) {
-            Some(VirtualFile::OnDisk { source, start, len: known }) if *known > len => {
+        let truncated = match self.files.get(name) {
+            Some(VirtualFile::OnDisk { source, start, len: old_len }) if *old_len > len => {
                 VirtualFile::OnDisk { source: source.clone(), start: *start, len }
             }
-            Some(VirtualFile::Zeros(known)) if *known > len => VirtualFile::Zeros(len),
+            Some(VirtualFile::Zeros(old_len)) if *old_len > len => VirtualFile::Zeros(len),
             Some(VirtualFile::New(content)) if content.len > len => {
                 let bytes = content.bytes.as_deref().unwrap_or_default();
-                let cut = bytes.get(..usize::try_from(len).unwrap_or(0)).unwrap_or_default();
-                VirtualFile::New(StepContent::new(cut.to_vec()))
+                let truncated = bytes.get(..usize::try_from(len).unwrap_or(0)).unwrap_or_default();
+                VirtualFile::New(StepContent::new(truncated.to_vec()))
             }
             _ => return,
         };
-        self.put(name.to_owned(), cut);
+        self.put(name.to_owned(), truncated);
     }
 
     /// Resets `name` to the `len` bytes that it has on disk.
@@ -164,7 +161,7 @@ impl VirtualDir {
     }
 
     /// Sets the contents of `name` to `len` bytes of the on-disk file `source`, from position `start`.
-    pub(super) fn take_part(&mut self, name: &str, source: &str, start: u64, len: u64) -> Result<(), NotAFile> {
+    pub(super) fn set_to_range(&mut self, name: &str, source: &str, start: u64, len: u64) -> Result<(), NotAFile> {
         let source = source.to_owned();
         self.insert(name, VirtualFile::OnDisk { source, start, len })
     }
@@ -186,15 +183,16 @@ impl VirtualDir {
     ///
     /// It may not if it stays under its own name. It also may not if its offsets go backward so far that its last piece
     /// would fit the new name: Kafka would fail to start on the whole file under that name.
-    pub(super) fn can_rename(&self, source: &str) -> bool {
-        let parts = self.iter().filter_map(|(name, file)| match file {
-            VirtualFile::OnDisk { source: of, start, .. } if of == source => Some((*start, leading_offset(name)?.0)),
+    pub(super) fn can_rename_to_piece(&self, source: &str) -> bool {
+        let pieces = self.iter().filter_map(|(name, file)| match file {
+            VirtualFile::OnDisk { source: own, start, .. } if own == source => Some((*start, leading_offset(name)?.0)),
             _ => None,
         });
-        let parts: Vec<(u64, i64)> = parts.collect();
-        let ends = parts.iter().min().zip(parts.iter().max());
-        let overflows = ends.is_some_and(|(first, last)| last.1.saturating_sub(first.1) > i32::MAX.into());
-        self.source(source) != Some(source) && (parts.is_sorted() || overflows)
+        // The position in `source` and the base offset of each piece, in the order of the offsets.
+        let pieces: Vec<(u64, i64)> = pieces.collect();
+        let ends = pieces.iter().min().zip(pieces.iter().max());
+        let overflows = ends.is_some_and(|((_, first), (_, last))| last.saturating_sub(*first) > i32::MAX.into());
+        self.source(source) != Some(source) && (pieces.is_sorted() || overflows)
     }
 
     /// Renames a file, replacing any file that has the new name.
@@ -205,18 +203,19 @@ impl VirtualDir {
     }
 
     fn insert(&mut self, name: &str, file: VirtualFile) -> Result<(), NotAFile> {
-        if self.taken.contains(name) {
+        if self.irregular_names.contains(name) {
             return Err(NotAFile(name.to_owned()));
         }
         self.put(name.to_owned(), file);
         Ok(())
     }
 
+    /// Sets a file, and keeps the lists of snapshots up to date.
     fn put(&mut self, name: String, file: VirtualFile) {
         if name.ends_with(SNAPSHOT_SUFFIX) {
             match snapshot_offset(&name) {
                 Ok(offset) => self.snapshots.insert(offset, ()),
-                Err(offset) => self.odd_snapshots.insert(name.clone(), offset),
+                Err(offset) => self.misnamed_snapshots.insert(name.clone(), offset),
             }
         }
         self.files.insert(name, file);
@@ -228,7 +227,7 @@ impl VirtualDir {
         if name.ends_with(SNAPSHOT_SUFFIX) {
             match snapshot_offset(name) {
                 Ok(offset) => self.snapshots.remove(offset),
-                Err(_) => self.odd_snapshots.remove(name.to_owned()),
+                Err(_) => self.misnamed_snapshots.remove(name.to_owned()),
             }
         }
         Some(file)
@@ -238,7 +237,7 @@ impl VirtualDir {
 /// Returns the offset of a snapshot that is named as Kafka names them. For another name, the error holds the offset
 /// that Kafka reads from it.
 fn snapshot_offset(name: &str) -> Result<Offset, Option<Offset>> {
-    let offset = PartitionFile::parse(name).offset_if(FileKind::Snapshot).ok_or(None)?;
+    let offset = PartitionFile::parse(name).offset_of_kind(FileKind::Snapshot).ok_or(None)?;
     if name == segment_file_name(offset, FileKind::Snapshot) { Ok(offset) } else { Err(Some(offset)) }
 }
 
@@ -247,29 +246,29 @@ fn snapshot_offset(name: &str) -> Result<Offset, Option<Offset>> {
 #[derive(Debug, Clone)]
 pub(super) struct UndoMap<K, V> {
     map: BTreeMap<K, V>,
-    replaced: Vec<(K, Option<V>)>,
+    undo_log: Vec<(K, Option<V>)>,
 }
 
 impl<K: Ord + Clone, V> UndoMap<K, V> {
     pub(super) fn insert(&mut self, key: K, value: V) {
         let before = self.map.insert(key.clone(), value);
-        self.replaced.push((key, before));
+        self.undo_log.push((key, before));
     }
 
     pub(super) fn remove(&mut self, key: K) {
         if let Some(before) = self.map.remove(&key) {
-            self.replaced.push((key, Some(before)));
+            self.undo_log.push((key, Some(before)));
         }
     }
 
     /// Commits all changes so far.
     pub(super) fn mark(&mut self) {
-        self.replaced.clear();
+        self.undo_log.clear();
     }
 
     /// Reverts all changes since the last mark.
     pub(super) fn roll_back(&mut self) {
-        for (key, before) in self.replaced.drain(..).rev() {
+        for (key, before) in self.undo_log.drain(..).rev() {
             match before {
                 Some(value) => self.map.insert(key, value),
                 None => self.map.remove(&key),
@@ -284,7 +283,7 @@ impl<K: Ord + Clone, V> UndoMap<K, V> {
 
 impl<K, V> Default for UndoMap<K, V> {
     fn default() -> Self {
-        Self { map: BTreeMap::new(), replaced: Vec::new() }
+        Self { map: BTreeMap::new(), undo_log: Vec::new() }
     }
 }
 

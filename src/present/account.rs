@@ -2,9 +2,11 @@
 //! partition with a cause, such as a plan or Kafka's next startup. Every statement about lost records comes from here.
 //! An entry's other copies are *proved* if another broker is known to keep the records, so that Kafka refetches them.
 //!
-//! An account has a long form (`lines`), a brief form for dialogs (`brief_lines`), and one-sentence statements for a
-//! verdict or a result (`outlook`, `result_text`). A *lower limit* is a topic setting, such as `retention.ms`, that a
-//! plan lowers so that Kafka deletes sooner. A *claim* is what krescue may promise about a plan, such as no data loss.
+//! An account has a long form (`summary_lines`), a brief form for dialogs (`brief_lines`), one line for each entry
+//! (`detail_lines`), and sentences for a verdict or a result (`loss_statements`, `result_text`).
+//! An entry counts as data loss unless its records have expired, have proved copies or repeat another entry. It is
+//! `on_leader` if the leader has records of its range that Kafka does not fetch again. An entry in the state `Replica`
+//! stands for this broker's whole copy of a partition, and shows no offsets.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,8 +18,8 @@ use super::text::{self, bytes, capitalized, duration, plural};
 use crate::format::quantity::short_list;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{
-    AffectedGroup, Count, DeletionStart, GroupEffect, LossAccount, LossCause, LossClaim, LossEntry, LowerLimit,
-    OtherCopies, RecordState, Unchecked,
+    Count, DeletionStart, GroupEffect, LossAccount, LossCause, LossClaim, LossEntry, LowerLimit, OtherCopies,
+    RecordState, Unchecked,
 };
 use crate::present::confirm::class_label;
 use crate::terms::{CommandLine, Order};
@@ -71,7 +73,7 @@ fn entry_text(entry: &LossEntry) -> String {
         RecordState::Uncommitted => Some("uncommitted".to_owned()),
         _ => None,
     };
-    let size = (entry.bytes > 0 && !is_cleaned_up(entry)).then(|| bytes(entry.bytes));
+    let size = (entry.bytes > 0 && !is_expired_cleanup(entry)).then(|| bytes(entry.bytes));
     let accepted = entry.accepted.then(|| "accepted".to_owned());
     let details: Vec<_> = [offsets, state, size, accepted].into_iter().flatten().collect();
     let name = &entry.partition;
@@ -81,14 +83,11 @@ fn entry_text(entry: &LossEntry) -> String {
         (RecordState::Incomplete, Count::Unknown) => format!("the incomplete last batch of {name}"),
         (_, count) => format!("{} of {name}", count_text(count)),
     };
-    if details.is_empty() {
-        return what;
-    }
-    format!("{what} ({})", details.join(", "))
+    if details.is_empty() { what } else { format!("{what} ({})", details.join(", ")) }
 }
 
 /// Checks for expired segments that a plan deletes. Their size includes the indexes, so it is shown only as freed space.
-fn is_cleaned_up(entry: &LossEntry) -> bool {
+fn is_expired_cleanup(entry: &LossEntry) -> bool {
     entry.cause == LossCause::Plan && entry.state == RecordState::Expired && !entry.on_all_replicas
 }
 
@@ -96,7 +95,7 @@ fn is_cleaned_up(entry: &LossEntry) -> bool {
 pub(crate) fn entries_text(all: &[&LossEntry]) -> String {
     // A segment below the log start offset has no records left to count.
     let mut counted = all.to_vec();
-    counted.retain(|entry| !is_cleaned_up(entry) || entry.first_offset.is_some());
+    counted.retain(|entry| !is_expired_cleanup(entry) || entry.first_offset.is_some());
     let entries = if counted.is_empty() { all } else { counted.as_slice() };
     if entries.len() < MAX_NAMES {
         let each: Vec<_> = entries.iter().map(|entry| entry_text(entry)).collect();
@@ -106,19 +105,19 @@ pub(crate) fn entries_text(all: &[&LossEntry]) -> String {
     let is_expired = entries.iter().all(|entry| entry.state == RecordState::Expired);
     let size = match entries.iter().map(|entry| entry.bytes).sum() {
         0 => String::new(),
-        _ if entries.iter().all(|entry| is_cleaned_up(entry)) => " (expired)".to_owned(),
+        _ if entries.iter().all(|entry| is_expired_cleanup(entry)) => " (expired)".to_owned(),
         bytes if is_expired => format!(" (expired, {})", text::bytes(bytes)),
         bytes => format!(" ({})", text::bytes(bytes)),
     };
-    format!("{total} of {}{size}", partitions_of(entries))
+    format!("{total} of {}{size}", partitions_text(entries))
 }
 
 /// Names the partitions of `entries`, the one that loses the most first.
-fn partitions_of(entries: &[&LossEntry]) -> String {
+fn partitions_text(entries: &[&LossEntry]) -> String {
     let mut sizes = BTreeMap::<&str, (u64, u64)>::new();
     for entry in entries {
         let (records, bytes) = sizes.entry(&entry.partition).or_default();
-        *records = records.saturating_add(entry.count.number().unwrap_or(0));
+        *records = records.saturating_add(entry.count.value().unwrap_or(0));
         *bytes = bytes.saturating_add(entry.bytes);
     }
     let mut names = sizes.keys().copied().collect::<Vec<_>>();
@@ -129,7 +128,7 @@ fn partitions_of(entries: &[&LossEntry]) -> String {
     }
 }
 
-pub(crate) fn label(cause: LossCause) -> &'static str {
+pub(crate) fn cause_label(cause: LossCause) -> &'static str {
     match cause {
         LossCause::Plan => "Deletes",
         LossCause::StartupRecovery => "Kafka drops",
@@ -145,31 +144,27 @@ pub(crate) fn label(cause: LossCause) -> &'static str {
 fn tone(entries: &[&LossEntry]) -> Tone {
     let is_routine = |entry: &&LossEntry| entry.cause == LossCause::StartupRetention;
     let is_loss = |entry: &&LossEntry| entry.is_data_loss() && entry.state != RecordState::Incomplete;
-    match entries {
-        _ if entries.iter().any(is_loss) => Tone::Danger,
-        _ if entries.iter().all(is_routine) => Tone::Plain,
-        _ => Tone::Warn,
+    if entries.iter().any(is_loss) {
+        return Tone::Danger;
     }
+    if entries.iter().all(is_routine) { Tone::Plain } else { Tone::Warn }
 }
 
 /// Returns the account in a few lines: one for each cause, then the other copies and the consumer groups.
-pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
-    lines_with(account, "After the start")
+pub(crate) fn summary_lines(account: &LossAccount) -> Vec<PlanLine> {
+    summary_lines_with(account, "After the start")
 }
 
 /// Builds the long form. `when` opens the advice to check the running cluster, as in "After the start".
-fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
-    let mut lines = record_lines(account);
-    lines.extend(groups_line(account));
-    lines.extend(caveat_lines(account, when));
-    lines
+fn summary_lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
+    [record_lines(account), Vec::from_iter(groups_line(account)), caveat_lines(account, when)].concat()
 }
 
 /// Returns what may be lost beyond the entries.
 fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = lower_limit_lines(account);
-    lines.extend(split_line(account));
-    lines.extend(may_hang(account).map(|what| {
+    lines.extend(split_transaction_line(account));
+    lines.extend(hanging_transaction_text(account).map(|what| {
         let text = format!(
             "{}, if its marker is lost. Ending it discards its records too. {when}, run {}.",
             capitalized(&what),
@@ -183,21 +178,21 @@ fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     } else if account.unchecked.contains(&Unchecked::LogEnds) && !account.entries.is_empty() {
         lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));
     }
-    let shown =
+    let checks =
         [Unchecked::Config, Unchecked::RecordSizes, Unchecked::Transactions, Unchecked::SplitTransactions].into_iter();
-    let shown = shown.filter(|check| account.unchecked.contains(check));
-    lines.extend(shown.map(|check| line("Unknown", Tone::Warn, unchecked_text(check))));
+    let checks = checks.filter(|check| account.unchecked.contains(check));
+    lines.extend(checks.map(|check| line("Unknown", Tone::Warn, unchecked_text(check))));
     lines
 }
 
 /// Names the open transactions that lose their first records.
-fn split_line(account: &LossAccount) -> Option<PlanLine> {
+fn split_transaction_line(account: &LossAccount) -> Option<PlanLine> {
     let split: Vec<_> = account.entries.iter().filter(|entry| entry.split_transaction.is_some()).collect();
     let (entry, others) = split.split_first()?;
     let transaction = entry.split_transaction?;
     let producer = transaction.producer_id.map_or_default(|id| format!("producer {}, ", id.0));
     let others =
-        if others.is_empty() { String::new() } else { format!(" The same holds in {}.", partitions_of(others)) };
+        if others.is_empty() { String::new() } else { format!(" The same holds in {}.", partitions_text(others)) };
     let text = format!(
         "An open transaction in {} ({producer}from offset {}). If it commits, consumers get only a part of it.{others}",
         entry.partition,
@@ -207,60 +202,61 @@ fn split_line(account: &LossAccount) -> Option<PlanLine> {
 }
 
 /// Names the transactions whose marker may be among the lost records.
-fn may_hang(account: &LossAccount) -> Option<String> {
+fn hanging_transaction_text(account: &LossAccount) -> Option<String> {
     let lost = account.entries.iter().filter(|entry| entry.is_data_loss());
     let open: Vec<_> = lost.filter(|entry| entry.open_transaction.is_some()).collect();
     let place = match open.as_slice() {
         [] => return None,
         [one] => format!("{} (from offset {})", one.partition, text::offset(one.open_transaction?)),
-        all => partitions_of(all),
+        all => partitions_text(all),
     };
     Some(format!("a transaction may hang in {place}"))
 }
 
 /// Returns one line for each cause, and one for the other copies.
 pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
-    [cause_lines(account), copies_lines(account), offline_lines(account)].concat()
+    [cause_lines(account), copies_lines(account), offline_replica_lines(account)].concat()
 }
 
 fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
     let mut lines = Vec::new();
-    for of_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
-        let entries: Vec<_> = of_cause.iter().collect();
-        let Some(cause) = of_cause.first().map(|entry| entry.cause) else { continue };
+    for same_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
+        let entries: Vec<_> = same_cause.iter().collect();
+        let Some(cause) = same_cause.first().map(|entry| entry.cause) else { continue };
         let (expired, others): (Vec<_>, Vec<_>) =
-            of_cause.iter().partition(|entry| entry.state == RecordState::Expired);
+            same_cause.iter().partition(|entry| entry.state == RecordState::Expired);
         let what = capitalized(&match (others.as_slice(), expired.as_slice()) {
             ([], all) | (all, []) => entries_text(all),
             (others, expired) => format!("{}, and {}", entries_text(others), entries_text(expired)),
         });
         let text = match cause {
+            // `copies_lines` describes what the other brokers delete.
             LossCause::OtherBrokers => continue,
             LossCause::Plan | LossCause::AlreadyLost => format!("{what}."),
             LossCause::StartupRecovery => format!("{what}, at the next startup."),
             LossCause::StartupTruncation => {
-                let is_bound = matches!(Count::total(of_cause), Count::AtMost(_));
+                let is_bound = matches!(Count::total(same_cause), Count::AtMost(_));
                 let is_estimate = is_bound && account.unchecked.contains(&Unchecked::Batches);
                 let remark = if is_estimate { " Counted by offsets only." } else { "" };
                 format!("{what}, to follow the leader after startup.{remark}")
             }
             LossCause::StartupRetention => format!("{what}, soon after the next startup."),
         };
-        lines.push(line(label(cause), tone(&entries), text));
+        lines.push(line(cause_label(cause), tone(&entries), text));
     }
     lines
 }
 
 /// Returns the lines of a change to the running cluster, which also say if it deletes nothing.
 pub(crate) fn admin_lines(account: &LossAccount) -> Vec<PlanLine> {
-    if account.is_empty() {
-        return vec![line(label(LossCause::Plan), Tone::Good, "No record.")];
+    if account.proves_no_loss() {
+        return vec![line(cause_label(LossCause::Plan), Tone::Good, "No record.")];
     }
-    lines_with(account, "Afterwards")
+    summary_lines_with(account, "Afterwards")
 }
 
 /// Returns a line for each broker on which a change to the running cluster frees nothing.
-pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
+pub(crate) fn offline_replica_lines(account: &LossAccount) -> Vec<PlanLine> {
     let replicas = account.entries.iter().flat_map(|entry| &entry.offline_replicas);
     let lines = replicas.collect::<BTreeSet<_>>().into_iter().map(|replica| {
         let broker = replica.broker;
@@ -314,15 +310,15 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
         };
         let groups = groups_text(&[entry]).map_or_default(|text| format!(" {text}"));
         let text = format!("{}. {copies}{groups}", capitalized(&entry_text(entry)));
-        line(label(entry.cause), tone(&[entry]), text)
+        line(cause_label(entry.cause), tone(&[entry]), text)
     });
     let unchecked = account.unchecked.iter().map(|check| line("Unknown", Tone::Plain, unchecked_text(*check)));
-    let effects = lower_limit_lines(account).into_iter().chain(split_line(account));
-    entries.chain(offline_lines(account)).chain(effects).chain(unchecked).collect()
+    let effects = lower_limit_lines(account).into_iter().chain(split_transaction_line(account));
+    entries.chain(offline_replica_lines(account)).chain(effects).chain(unchecked).collect()
 }
 
-/// Returns the [`detail_lines`] without the entries that [`lines`] describes one by one.
-pub(crate) fn further_lines(account: &LossAccount) -> Vec<PlanLine> {
+/// Returns the [`detail_lines`] that add to `summary_lines`, which only sums up a cause with many entries.
+pub(crate) fn extra_detail_lines(account: &LossAccount) -> Vec<PlanLine> {
     let is_summed = |cause| account.of_cause(cause).nth(MAX_NAMES - 1).is_some();
     let mut rest = account.clone();
     rest.entries.retain(|entry| entry.cause == LossCause::OtherBrokers || is_summed(entry.cause));
@@ -330,55 +326,53 @@ pub(crate) fn further_lines(account: &LossAccount) -> Vec<PlanLine> {
 }
 
 /// Returns the entries without expired records, and without `OtherBrokers` entries, which repeat a `Plan` entry.
-fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
+fn unexpired_losses(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     let entries = account.entries.iter();
     entries.filter(|entry| entry.state != RecordState::Expired && entry.cause != LossCause::OtherBrokers)
 }
 
 /// Describes whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches.
-/// The entries are sorted into cases with a sentence each. `spread` has those that other replicas will delete too.
 fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
-    let spread: Vec<_> = account.of_cause(LossCause::OtherBrokers).collect();
-    let spreading: BTreeSet<&str> = spread.iter().map(|entry| entry.partition.as_str()).collect();
-    let with = |copies: OtherCopies| -> Vec<&LossEntry> {
-        let matching = weighed(account).filter(|entry| entry.other_copies == copies);
-        let is_covered = |entry: &&LossEntry| {
-            entry.on_all_replicas
-                || entry.on_leader
-                || copies == OtherCopies::None && spreading.contains(&*entry.partition)
-        };
-        matching.filter(|entry| !is_covered(entry)).collect()
+    let deleted_by_others: Vec<_> = account.of_cause(LossCause::OtherBrokers).collect();
+    let partitions_others_delete: BTreeSet<&str> = deleted_by_others.iter().map(|entry| &*entry.partition).collect();
+    let has_own_sentence = |entry: &LossEntry| {
+        let is_deleted_by_others =
+            entry.other_copies == OtherCopies::None && partitions_others_delete.contains(&*entry.partition);
+        entry.on_all_replicas || entry.on_leader || is_deleted_by_others
     };
-    let none = with(OtherCopies::None);
-    let unknown = with(OtherCopies::Unknown);
-    let proved = with(OtherCopies::Proved);
-    let on_leader: Vec<_> = weighed(account).filter(|entry| entry.on_leader).collect();
-    let everywhere: Vec<_> = weighed(account).filter(|entry| entry.on_all_replicas).collect();
+    let with_copies = |copies: OtherCopies| -> Vec<&LossEntry> {
+        unexpired_losses(account).filter(|entry| entry.other_copies == copies && !has_own_sentence(entry)).collect()
+    };
+    let without_copy = with_copies(OtherCopies::None);
+    let unknown = with_copies(OtherCopies::Unknown);
+    let proved = with_copies(OtherCopies::Proved);
+    let on_leader: Vec<_> = unexpired_losses(account).filter(|entry| entry.on_leader).collect();
+    let everywhere: Vec<_> = unexpired_losses(account).filter(|entry| entry.on_all_replicas).collect();
     let sentence = |entries: &[&LossEntry], text: fn(String) -> String| {
-        (!entries.is_empty()).then(|| text(partitions_of(entries)))
+        (!entries.is_empty()).then(|| text(partitions_text(entries)))
     };
     let sentences = [
         sentence(&everywhere, |of| format!("All replicas of {of} delete these records, so no other copy remains.")),
-        sentence(&none, |of| format!("No other copy of {of} has these records.")),
+        sentence(&without_copy, |of| format!("No other copy of {of} has these records.")),
         sentence(&unknown, |of| format!("It is unknown whether another replica of {of} has them.")),
         sentence(&on_leader, |of| {
             format!("The leader of {of} has records of this range, but Kafka does not fetch them.")
         }),
-        sentence(&spread, |of| {
+        sentence(&deleted_by_others, |of| {
             format!("Once this broker becomes leader, other replicas of {of} delete the same records.")
         }),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
-    let lossy = (!sentences.is_empty()).then(|| line("Replicas", Tone::Danger, sentences.join(" ")));
-    let label = if lossy.is_some() { "Refetch" } else { "Replicas" };
-    let partly_lost: BTreeSet<_> = none.iter().map(|entry| &entry.partition).collect();
+    let loss_line = (!sentences.is_empty()).then(|| line("Replicas", Tone::Danger, sentences.join(" ")));
+    let label = if loss_line.is_some() { "Refetch" } else { "Replicas" };
+    let partly_lost: BTreeSet<_> = without_copy.iter().map(|entry| &entry.partition).collect();
     let refetched = if proved.iter().any(|entry| partly_lost.contains(&entry.partition)) {
         sentence(&proved, |of| format!("Kafka fetches only the other records of {of} again."))
     } else {
         sentence(&proved, |of| format!("Kafka fetches the records of {of} again from the leader."))
     };
     let refetched = refetched.map(|text| line(label, Tone::Good, text));
-    lossy.into_iter().chain(refetched).collect()
+    loss_line.into_iter().chain(refetched).collect()
 }
 
 /// Returns what the other replicas do when a cleanup deletes the oldest records of a partition.
@@ -391,10 +385,10 @@ pub(crate) fn cleanup_copies_text(is_sole_replica: bool) -> &'static str {
 }
 
 /// Returns the commands that show, once the broker is running, what the losses have done to clients.
-pub(crate) fn reports_after(account: &LossAccount) -> impl Iterator<Item = &'static str> {
+pub(crate) fn follow_up_subcommands(account: &LossAccount) -> impl Iterator<Item = &'static str> {
     let mut groups = account.entries.iter().flat_map(|entry| &entry.groups);
     let is_beyond_end = groups.any(|group| group.effect == GroupEffect::BeyondEnd);
-    let transactions = may_hang(account).map(|_| "transactions");
+    let transactions = hanging_transaction_text(account).map(|_| "transactions");
     transactions.into_iter().chain(is_beyond_end.then_some("groups"))
 }
 
@@ -406,21 +400,21 @@ pub(crate) fn plan_warning(account: &LossAccount) -> Option<String> {
 
 /// Returns what has been lost once a plan is applied, in full sentences.
 pub(crate) fn result_text(account: &LossAccount) -> String {
-    result_with(account, "No record is lost.", "This plan deleted no record.")
+    result_text_with(account, "No record is lost.", "This plan deleted no record.")
 }
 
 /// Works like [`result_text`] for an offline plan, which may have compacted partitions.
 pub(crate) fn offline_result_text(plan: &RecoveryPlan, account: &LossAccount) -> String {
     if plan.has_compaction() {
-        result_with(account, summary::COMPACTION_RESULT, summary::COMPACTION_RESULT)
+        result_text_with(account, summary::COMPACTION_RESULT, summary::COMPACTION_RESULT)
     } else {
         result_text(account)
     }
 }
 
-/// `if_empty` is the text for an empty account, and `if_none_deleted` opens one without an entry of the plan.
-fn result_with(account: &LossAccount, if_empty: &str, if_none_deleted: &str) -> String {
-    if account.is_empty() {
+/// `if_empty` is the whole text for an empty account. `if_none_deleted` comes first if the plan deleted nothing.
+fn result_text_with(account: &LossAccount, if_empty: &str, if_none_deleted: &str) -> String {
+    if account.proves_no_loss() {
         return if_empty.to_owned();
     }
     let deleted: Vec<_> = account.of_cause(LossCause::Plan).collect();
@@ -433,13 +427,15 @@ fn result_with(account: &LossAccount, if_empty: &str, if_none_deleted: &str) -> 
         }
         entries => format!("This plan deleted {}.", entries_text(entries)),
     };
-    let others = outlook(account, None).into_iter().map(|statement| text::sentence(&statement));
+    let others = loss_statements(account, None).into_iter().map(|statement| text::sentence(&statement));
     std::iter::once(by_plan).chain(others).collect::<Vec<_>>().join(" ")
 }
 
 fn groups_line(account: &LossAccount) -> Option<PlanLine> {
-    let entries: Vec<_> = weighed(account).filter(|entry| entry.other_copies != OtherCopies::Proved).collect();
-    entries.first()?;
+    let entries: Vec<_> = unexpired_losses(account).filter(|entry| entry.other_copies != OtherCopies::Proved).collect();
+    if entries.is_empty() {
+        return None;
+    }
     let is_complete = entries.iter().all(|entry| entry.groups_complete);
     let (tone, text) = match (groups_text(&entries), is_complete) {
         (Some(text), true) => (Tone::Warn, text),
@@ -452,23 +448,25 @@ fn groups_line(account: &LossAccount) -> Option<PlanLine> {
 
 /// Names the groups that have not read the lost records, and those that have committed beyond the new log end.
 fn groups_text(entries: &[&LossEntry]) -> Option<String> {
-    let groups = |effect, is_certain: bool| {
-        let of_entries = entries.iter().flat_map(|entry| {
-            // A group may have read all of a range whose end is unknown.
-            let is_in_doubt = move |group: &AffectedGroup| {
-                let has_begun = entry.first_offset.is_some_and(|first| group.committed > first);
-                effect == GroupEffect::Unread && entry.last_offset.is_none() && has_begun
+    let mut unread = BTreeSet::new();
+    let mut possibly_unread = BTreeSet::new();
+    let mut beyond_end = BTreeSet::new();
+    for entry in entries {
+        for group in &entry.groups {
+            let has_begun = entry.first_offset.is_some_and(|first| group.committed > first);
+            let names = match group.effect {
+                // A group may have read all of a range whose end is unknown.
+                GroupEffect::Unread if has_begun && entry.last_offset.is_none() => &mut possibly_unread,
+                GroupEffect::Unread => &mut unread,
+                GroupEffect::BeyondEnd => &mut beyond_end,
             };
-            entry.groups.iter().filter(move |group| group.effect == effect && is_in_doubt(group) != is_certain)
-        });
-        of_entries.map(|group| group.group.as_str()).collect::<BTreeSet<_>>()
-    };
-    let names = |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
-    let unread = groups(GroupEffect::Unread, true);
-    let in_doubt =
-        names(&groups(GroupEffect::Unread, false) - &unread).map(|names| format!("Possibly not read yet by {names}."));
-    let unread = names(unread).map(|names| format!("Not read yet by {names}."));
-    let beyond = names(groups(GroupEffect::BeyondEnd, true)).map(|names| {
+            names.insert(group.group.as_str());
+        }
+    }
+    let list = |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
+    let in_doubt = list(&possibly_unread - &unread).map(|names| format!("Possibly not read yet by {names}."));
+    let unread = list(unread).map(|names| format!("Not read yet by {names}."));
+    let beyond = list(beyond_end).map(|names| {
         format!(
             "Committed beyond the new end, and can skip new records: {names}. Once the partition has a leader, run {}.",
             CommandLine::groups().reset()
@@ -483,7 +481,8 @@ fn lower_limit_result_text(account: &LossAccount) -> &'static str {
     if account.only_compacts_sooner() { COMPACTS_SOONER } else { "Kafka deletes records once they pass the new limit." }
 }
 
-/// Says when Kafka begins to delete by a lowered limit. Of several topics, it names the one that is affected first.
+/// Says when Kafka begins to delete by a limit that the plan lowers, such as `retention.ms`. Of several topics, it
+/// names the one that is affected first.
 fn lower_limit_lines(account: &LossAccount) -> Vec<PlanLine> {
     let limits = &account.lower_limits;
     let Some(first) = limits.iter().min_by_key(|limit| limit.start) else {
@@ -539,32 +538,33 @@ fn lagging_groups_line(account: &LossAccount) -> Option<PlanLine> {
 }
 
 /// Returns the lost records, their other copies, and the groups that are known to notice.
-/// `when` says from when the running cluster shows the loss.
+/// `when` opens the advice to check the running cluster, as in "After the start".
 pub(crate) fn brief_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = cause_lines(account);
-    lines.extend(common_copies(account).map_or_else(|| copies_lines(account), |line| vec![line]));
-    lines.extend(consequences(account, when));
+    lines.extend(common_copies_line(account).map_or_else(|| copies_lines(account), |line| vec![line]));
+    lines.extend(consequence_lines(account, when));
     lines
 }
 
 /// Like [`brief_lines`], with one total in place of the partitions, for a change to the running cluster.
 pub(crate) fn brief_total_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let total = (!account.entries.is_empty()).then(|| line("Deletes", Tone::Danger, brief_result_text(account)));
-    total.into_iter().chain(consequences(account, when)).collect()
+    total.into_iter().chain(consequence_lines(account, when)).collect()
 }
 
-fn consequences(account: &LossAccount, when: &str) -> Vec<PlanLine> {
-    let mut lines = offline_lines(account);
+/// Returns what a brief form adds to the lost records. It mentions consumer groups only if one is affected.
+fn consequence_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
+    let mut lines = offline_replica_lines(account);
     lines.extend(groups_line(account).filter(|line| line.tone != Tone::Plain));
     lines.extend(caveat_lines(account, when));
     lines
 }
 
 /// Describes the other copies without naming partitions, if the same holds for all entries.
-fn common_copies(account: &LossAccount) -> Option<PlanLine> {
-    let first = weighed(account).next()?;
+fn common_copies_line(account: &LossAccount) -> Option<PlanLine> {
+    let first = unexpired_losses(account).next()?;
     let kind = |entry: &LossEntry| (entry.other_copies, entry.on_all_replicas, entry.on_leader);
-    if first.on_leader || weighed(account).any(|entry| kind(entry) != kind(first)) {
+    if first.on_leader || unexpired_losses(account).any(|entry| kind(entry) != kind(first)) {
         return None;
     }
     let text = match first.other_copies {
@@ -582,12 +582,12 @@ fn common_copies(account: &LossAccount) -> Option<PlanLine> {
 /// Returns what an applied plan has deleted itself, as one sentence.
 pub(crate) fn brief_result_text(account: &LossAccount) -> String {
     let deleted = account.of_cause(LossCause::Plan);
-    let lost = account.deleted_by_plan();
-    let count = count_text(Count::total(lost.clone()));
+    let data_loss = account.deleted_by_plan();
+    let count = count_text(Count::total(data_loss.clone()));
     let all = |state| deleted.clone().all(|entry| entry.state == state);
-    match lost.clone().next() {
+    match data_loss.clone().next() {
         Some(first) if first.on_all_replicas => format!("All replicas delete {count}."),
-        Some(_) if lost.clone().all(|entry| entry.state == RecordState::Replica) => {
+        Some(_) if data_loss.clone().all(|entry| entry.state == RecordState::Replica) => {
             "Deleted this broker's copy.".to_owned()
         }
         Some(_) => format!("Deleted {count}."),
@@ -599,44 +599,52 @@ pub(crate) fn brief_result_text(account: &LossAccount) -> String {
 }
 
 /// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
-/// The loss that a repair can still prevent comes first, and then the statements about the partition `first`.
-pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
-    let statement = |cause, is_proved: bool, text: fn(String, &[&LossEntry]) -> String| {
-        let entries = account.of_cause(cause).filter(|entry| (entry.other_copies == OtherCopies::Proved) == is_proved);
+/// The loss that a repair can still prevent comes first, and then the statements about the partition `focus`.
+pub(crate) fn loss_statements(account: &LossAccount, focus: Option<&str>) -> Vec<String> {
+    const LOST: bool = false;
+    const REFETCHED: bool = true;
+    let statement = |cause, is_refetched: bool, text: fn(String, &[&LossEntry]) -> String| {
+        let entries =
+            account.of_cause(cause).filter(|entry| (entry.other_copies == OtherCopies::Proved) == is_refetched);
         let mut entries: Vec<_> = entries.collect();
         // If retention also deletes records that have not expired, count only those.
         if entries.iter().any(|entry| entry.state != RecordState::Expired) {
             entries.retain(|entry| entry.cause != LossCause::StartupRetention || entry.state != RecordState::Expired);
         }
-        let is_first =
-            entries.iter().any(|entry| entry.state != RecordState::Expired && Some(entry.partition.as_str()) == first);
-        let is_avoidable = cause == LossCause::StartupRecovery && !is_proved;
-        (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(short_total_text(&entries), &entries)))
+        let is_about_focus =
+            entries.iter().any(|entry| entry.state != RecordState::Expired && Some(entry.partition.as_str()) == focus);
+        let is_preventable = cause == LossCause::StartupRecovery && !is_refetched;
+        let rank = Reverse((is_preventable, is_about_focus));
+        (!entries.is_empty()).then(|| (rank, text(short_total_text(&entries), &entries)))
     };
     let statements = [
-        statement(LossCause::StartupRecovery, false, |records, _| format!("Kafka would delete {records}")),
-        statement(LossCause::AlreadyLost, false, |records, entries| has_lost(&records, entries)),
-        statement(LossCause::StartupTruncation, false, |records, entries| follows_leader(&records, entries)),
-        statement(LossCause::StartupRecovery, true, |records, _| format!("Kafka would delete and refetch {records}")),
-        statement(LossCause::AlreadyLost, true, |records, _| format!("Kafka will fetch {records} from the leader")),
-        may_hang(account).map(|text| ((true, true), text)),
-        statement(LossCause::StartupRetention, false, |records, _| format!("retention will delete {records}")),
+        statement(LossCause::StartupRecovery, LOST, |records, _| format!("Kafka would delete {records}")),
+        statement(LossCause::AlreadyLost, LOST, |records, entries| already_lost_text(&records, entries)),
+        statement(LossCause::StartupTruncation, LOST, |records, entries| leader_truncation_text(&records, entries)),
+        statement(LossCause::StartupRecovery, REFETCHED, |records, _| {
+            format!("Kafka would delete and refetch {records}")
+        }),
+        statement(LossCause::AlreadyLost, REFETCHED, |records, _| {
+            format!("Kafka will fetch {records} from the leader")
+        }),
+        hanging_transaction_text(account).map(|text| (Reverse((false, false)), text)),
+        statement(LossCause::StartupRetention, LOST, |records, _| format!("retention will delete {records}")),
     ];
     let mut statements: Vec<_> = statements.into_iter().flatten().collect();
-    statements.order_by_key(|(is_later, _)| *is_later);
+    statements.order_by_key(|(rank, _)| *rank);
     statements.into_iter().map(|(_, text)| text).collect()
 }
 
 /// Returns the statement about the counted records that are gone already and cannot be fetched again.
-pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
+pub(crate) fn lost_before_text(account: &LossAccount) -> Option<String> {
     let lost = account.of_cause(LossCause::AlreadyLost);
     let lost: Vec<_> = lost.filter(|entry| entry.other_copies != OtherCopies::Proved).collect();
     let is_counted = |entry: &&LossEntry| matches!(entry.count, Count::Exact(1..) | Count::AtLeast(1..));
-    lost.iter().any(is_counted).then(|| has_lost(&short_total_text(&lost), &lost))
+    lost.iter().any(is_counted).then(|| already_lost_text(&short_total_text(&lost), &lost))
 }
 
 /// Says that the broker has lost `what`, and whether the operator has accepted that loss with `accept-loss`.
-fn has_lost(what: &str, entries: &[&LossEntry]) -> String {
+fn already_lost_text(what: &str, entries: &[&LossEntry]) -> String {
     if !entries.iter().all(|entry| entry.accepted) {
         return format!("this broker has lost {what}");
     }
@@ -647,8 +655,9 @@ fn has_lost(what: &str, entries: &[&LossEntry]) -> String {
     format!("this broker has lost {what}, and that loss was accepted")
 }
 
-/// Describes a truncation to the leader. One that stays above the high watermark is routine, and allows the start.
-fn follows_leader(what: &str, entries: &[&LossEntry]) -> String {
+/// Describes a truncation to the leader. One that stays above the high watermark is routine, and allows the start. Its
+/// other copies are `Unknown` rather than `None`, because a producer may have sent the records again.
+fn leader_truncation_text(what: &str, entries: &[&LossEntry]) -> String {
     if entries.iter().all(|entry| entry.other_copies == OtherCopies::Unknown) {
         return format!("as usual after a leader change, Kafka will drop what was not fully replicated: {what}");
     }
@@ -656,7 +665,7 @@ fn follows_leader(what: &str, entries: &[&LossEntry]) -> String {
 }
 
 /// Says what the start of a broker loses if it becomes leader although another replica is better.
-pub(crate) fn outranked_text(account: &LossAccount) -> String {
+pub(crate) fn worse_leader_text(account: &LossAccount) -> String {
     let entries: Vec<_> = account.of_cause(LossCause::StartupTruncation).collect();
     let then = if entries.is_empty() {
         "although another replica is better".to_owned()
@@ -684,12 +693,13 @@ fn short_partitions_text(entries: &[&LossEntry]) -> String {
     /// A longer list of names gives way to their number.
     const MAX_LENGTH: usize = 60;
     let names: BTreeSet<_> = entries.iter().map(|entry| &entry.partition).collect();
-    match partitions_of(entries) {
+    match partitions_text(entries) {
         list if names.len() == 1 || list.len() <= MAX_LENGTH => list,
         _ => partition_count(names.len()),
     }
 }
 
+/// Returns the label of a claim, which is what the evidence lets krescue promise about a plan.
 pub(crate) fn claim_label(claim: &LossClaim) -> &'static str {
     match claim {
         LossClaim::NoLoss | LossClaim::Risk(_) => class_label(Some(claim.class())),
@@ -711,6 +721,7 @@ pub(crate) fn not_checked_line(claim: &LossClaim) -> Option<PlanLine> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::loss::AffectedGroup;
     use crate::terms::Offset;
 
     #[test]
@@ -737,7 +748,7 @@ mod tests {
             let entry = LossEntry::new("t-0", (Some(Offset(5)), None), LossCause::AlreadyLost, RecordState::Missing);
             let mut account = LossAccount::default();
             account.merge([LossEntry { count, accepted, ..entry }]);
-            outlook(&account, None).concat()
+            loss_statements(&account, None).concat()
         };
         assert_eq!(text(Count::AtLeast(7), false), "this broker has lost at least 7 records of t-0");
         assert_eq!(text(Count::AtLeast(7), true), "this broker has lost records of t-0, and that loss was accepted");
@@ -751,7 +762,7 @@ mod tests {
             let entry = LossEntry::new("t-0", range, LossCause::StartupTruncation, RecordState::Valid);
             let mut account = LossAccount::default();
             account.merge([LossEntry { other_copies, count: Count::Exact(37), ..entry }]);
-            outlook(&account, None).concat()
+            loss_statements(&account, None).concat()
         };
         assert!(text(OtherCopies::Unknown).starts_with("as usual after a leader change"));
         assert_eq!(text(OtherCopies::None), "Kafka will truncate 37 records of t-0 to follow the leader");
@@ -765,7 +776,7 @@ mod tests {
         };
         let mut account = LossAccount::default();
         account.merge([cut("clicks-0", OtherCopies::Proved), cut("ledger-0", OtherCopies::None)]);
-        let statements = outlook(&account, Some("clicks-0"));
+        let statements = loss_statements(&account, Some("clicks-0"));
         assert!(statements[0].ends_with("ledger-0"), "{statements:?}");
     }
 }

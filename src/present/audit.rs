@@ -1,4 +1,6 @@
 //! Describes the entries of the audit log, in which krescue records who changed what, and with which plan.
+//! A *job* applies one plan. It writes a `Log` entry for each changed partition, a `HandOver` entry for each finished
+//! log dir, and an `End` entry. A `Live` entry is a change to the running cluster, or a start or stop of the broker.
 
 use std::fmt::Write as _;
 
@@ -16,16 +18,15 @@ pub(crate) fn audit_sentence(entry: &AuditEntry) -> String {
     format!("{} {}{}: {}", entry.at, who_text(&entry.who), plan_text(entry), action_text(&entry.act, true))
 }
 
-/// Checks whether `next` continues the job that wrote `entry`.
-pub(crate) fn is_same_group(entry: &AuditEntry, next: &AuditEntry) -> bool {
-    let is_open = matches!(entry.act, AuditAction::Log { .. } | AuditAction::HandOver { .. });
-    let continues =
+pub(crate) fn is_same_job(entry: &AuditEntry, next: &AuditEntry) -> bool {
+    let job_goes_on = matches!(entry.act, AuditAction::Log { .. } | AuditAction::HandOver { .. });
+    let may_continue =
         matches!(next.act, AuditAction::Log { .. } | AuditAction::HandOver { .. } | AuditAction::End { .. });
-    is_open && continues && entry.plan == next.plan && entry.who == next.who
+    job_goes_on && may_continue && entry.plan == next.plan && entry.who == next.who
 }
 
 /// Returns the time in `zone`, the user and the plan of an entry.
-pub(crate) fn group_heading(entry: &AuditEntry, zone: &TimeZone) -> String {
+pub(crate) fn job_heading(entry: &AuditEntry, zone: &TimeZone) -> String {
     let time = entry
         .at
         .parse::<jiff::Timestamp>()
@@ -58,7 +59,7 @@ fn plan_text(entry: &AuditEntry) -> String {
     }
 }
 
-/// Describes what was done, as a sentence.
+/// Describes what was done, as a sentence. With `verbose`, it names the `--hand-over` value of a log dir.
 pub(crate) fn action_text(act: &AuditAction, verbose: bool) -> String {
     let text = match act {
         AuditAction::Log { dir, partition, steps, lost_offsets, .. } => {

@@ -4,7 +4,6 @@ use super::text::{bytes, duration, plural, rate};
 use crate::plan::ReplicaMoves;
 use crate::plan::balance::Balance;
 
-/// A balance, and what it had to leave out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BalanceReport {
     pub(crate) balance: Balance,
@@ -24,7 +23,7 @@ impl BalanceReport {
             plural(balance.moves.len() as u64, "partition", "partitions"),
             bytes(balance.moved_bytes())
         );
-        match (balance.moves.is_empty(), balance.ends_even()) {
+        match (balance.moves.is_empty(), balance.is_even_after_moves()) {
             _ if balance.dirs.len() < 2 => "Nothing to move: balancing needs at least two usable log dirs.".to_owned(),
             (true, true) => format!("Nothing to move: each log dir is {within}."),
             (true, false) => {
@@ -44,7 +43,7 @@ impl BalanceReport {
 
 /// Says how fast the moves of a running broker are made.
 pub(crate) fn rate_limit_notes(planned: &ReplicaMoves) -> Vec<String> {
-    let turns = format!(
+    let concurrency = format!(
         "Kafka pauses retention and compaction for a moving partition, so krescue moves at most {} at a time.",
         planned.at_once()
     );
@@ -60,7 +59,7 @@ pub(crate) fn rate_limit_notes(planned: &ReplicaMoves) -> Vec<String> {
                  dashboard."
             .to_owned(),
     };
-    vec![turns, throttle]
+    vec![concurrency, throttle]
 }
 
 /// Describes one move: `orders-1 (3.20 GiB): /data1 → /data2`.

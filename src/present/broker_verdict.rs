@@ -1,75 +1,77 @@
-//! Words the verdict on a broker: whether it can be started or, if its log dirs are in use, how healthy it is. `check`
-//! decides the verdict and its cause. The *loss account* lists the records that are lost or that a start would delete.
+//! The text of the verdict on a broker: whether it can be started or, if it runs, how healthy it is. `check` decides
+//! the verdict and its cause. The *loss account* lists the records that are lost or that a start would delete.
 
 use jiff::tz::TimeZone;
 
 use super::controller::{self, fenced_text};
-use super::replicas;
-use super::text::{age, bytes, clock, count, duration, finding_sentence, plural, progress, sentence};
-use super::volumes::{cause_text, filling_state};
+use super::text::{age, bytes, capitalized, clock, count, duration, finding_sentence, plural, progress, sentence};
+use super::volumes::{cause_text, filling_text};
+use super::{account, replicas};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::facts::{ClusterHealth, Membership};
-use crate::check::health::{Health, HealthCause, StartupProgress, WorstPartitions, Writes};
+use crate::check::health::{Health, HealthCause, StartupProgress, WorstPartitions, WriteStatus};
 use crate::check::judge::DiskDamage;
 use crate::check::report::{HostReport, StartRisk};
-use crate::check::verdict::{Label, StartAssessment, StartCause, StartVerdict, StartupImpact, subject};
+use crate::check::verdict::{StartAssessment, StartCause, StartVerdict, StartupImpact, VerdictLabel, partition_or_dir};
 use crate::log::{Damage, FindingCode};
 use crate::observe::server_log::StartupPhase;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, out_of_reach_text};
-use crate::present::account;
-use crate::present::text::capitalized;
 use crate::terms::CommandLine;
 
 const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";
 
+/// Returns the verdict on a stopped broker and its reason: `DO NOT START: Kafka would fail to start, because ...`.
 pub(crate) fn start_headline(report: &HostReport) -> String {
     let assessment = &report.assessment;
     let mut statements = start_statements(assessment, &report.loss).into_iter();
     let mut sentences = Vec::from_iter(statements.next().map(|main| format!("{main}.")));
     if assessment.cause == StartCause::Failure
-        && let Some(problem) = &assessment.problem
-        && named_cause(problem).is_none()
+        && let Some(problem) = &assessment.main_problem
+        && cause_clause(problem).is_none()
     {
-        sentences.push(finding_sentence(problem.finding.statement()));
+        sentences.push(finding_sentence(problem.finding.first_sentence()));
     }
     sentences.extend(statements.map(|statement| format!("{}.", capitalized(&statement))));
-    sentences.extend(report.refusing.map(state_text));
+    sentences.extend(report.refusing_partitions.map(worst_partitions_text));
     format!("{}: {}", assessment.verdict.label(), sentences.join(" "))
 }
 
 /// Returns the reason for a verdict as sentences without their final periods, the main one first. The cause comes
 /// first, and then what `loss` says a start would delete. If the cause is that loss itself, it is not stated twice.
 pub(crate) fn start_statements(assessment: &StartAssessment, loss: &LossAccount) -> Vec<String> {
-    let problem = assessment.problem.as_ref();
+    let problem = assessment.main_problem.as_ref();
     let is_forbidden = assessment.verdict == StartVerdict::DoNotStart;
     let kind = problem.map(|problem| problem.kind);
     // A partition's oldest segments are missing. Once this broker leads, the other replicas delete them too.
     if is_forbidden && kind == Some(ProblemKind::RemovedHead) {
-        return super::leaders::spreading_statements(loss).into();
+        return super::leaders::missing_head_statements(loss).into();
     }
-    let mut statements = account::outlook(loss, problem.and_then(|problem| problem.partition.as_deref()));
+    let mut statements = account::loss_statements(loss, problem.and_then(|problem| problem.partition.as_deref()));
     // This broker would become leader although another replica has a better log.
     if kind == Some(ProblemKind::Outranked) {
-        statements.insert(0, account::outranked_text(loss));
+        statements.insert(0, account::worse_leader_text(loss));
     }
+    // The loss account describes the main problem if that deletes records. A stray dir is only renamed.
     let is_about_records = problem.is_some_and(|problem| {
         StartupImpact::of(problem) == StartupImpact::DataLoss && problem.at_startup != StartupEffect::MarksStray
     });
     if is_forbidden {
         // Keep only the first statement of a real loss. Routine effects, such as retention, would distract from it.
-        statements.truncate(usize::from(is_about_records || loss.entries.iter().any(LossEntry::is_data_loss)));
-        statements.extend(account::lost_before(loss).filter(|statement| !statements.contains(statement)));
+        let has_real_loss = is_about_records || loss.entries.iter().any(LossEntry::is_data_loss);
+        statements.truncate(usize::from(has_real_loss));
+        statements.extend(account::lost_before_text(loss).filter(|statement| !statements.contains(statement)));
     }
-    let mut first = if !is_about_records || statements.is_empty() { cause_statements(assessment) } else { Vec::new() };
+    let loss_is_cause = is_about_records && !statements.is_empty();
+    let mut causes = if loss_is_cause { Vec::new() } else { cause_statements(assessment) };
     if !is_forbidden && loss.unchecked.contains(&Unchecked::LostWrites) {
-        first.push(account::LOST_WRITES.to_owned());
+        causes.push(account::LOST_WRITES.to_owned());
     }
     if assessment.verdict == StartVerdict::SafeToStart {
-        statements.extend(out_of_reach_text(&assessment.out_of_reach));
+        statements.extend(out_of_reach_text(&assessment.inaccessible_sources));
     }
     statements.extend(unread_transactions_statement(assessment));
-    [first, statements].concat()
+    [causes, statements].concat()
 }
 
 /// If the verdict allows the start, says how many flushed segments were not checked for aborted transactions.
@@ -83,8 +85,8 @@ pub(crate) fn unread_transactions_statement(assessment: &StartAssessment) -> Opt
 
 /// Returns the cause of a verdict without the loss account, as sentences without their final periods.
 pub(crate) fn cause_statements(assessment: &StartAssessment) -> Vec<String> {
-    let problem = assessment.problem.as_ref();
-    let place = problem.and_then(subject).unwrap_or_default();
+    let problem = assessment.main_problem.as_ref();
+    let place = problem.and_then(partition_or_dir).unwrap_or_default();
     let statement = match &assessment.cause {
         StartCause::Failure => problem.map_or_default(failure_reason),
         StartCause::Loss { places, has_valid_records } => loss_reason(places, *has_valid_records),
@@ -95,15 +97,14 @@ pub(crate) fn cause_statements(assessment: &StartAssessment) -> Vec<String> {
             return damaged.into_iter().chain(["startup does not repair it".to_owned()]).collect();
         }
         StartCause::FailingDisk => format!("the disk of {place} is failing"),
-        StartCause::Refill => format!("the volume of {place} may soon be full"),
+        StartCause::VolumeRefills => format!("the volume of {place} may soon be full"),
         StartCause::LastStop => "the broker failed the last time, and the cause may remain".to_owned(),
         StartCause::NewDisk => "a log dir was replaced or removed, so Kafka will fetch its partitions again".to_owned(),
-        StartCause::Caution { warnings, unchecked } => caution_reason(*warnings, *unchecked),
+        StartCause::NoMainProblem { warnings, unchecked } => caution_reason(*warnings, *unchecked),
     };
     vec![statement]
 }
 
-/// Describes what startup does about a fatal problem.
 pub(crate) fn failure_text(problem: &Problem) -> &'static str {
     match problem.at_startup {
         _ if problem.kind == ProblemKind::Unit => "the systemd unit would fail to start",
@@ -121,7 +122,7 @@ pub(crate) fn failure_text(problem: &Problem) -> &'static str {
 
 fn failure_reason(problem: &Problem) -> String {
     let failure = failure_text(problem);
-    match (named_cause(problem), place_of(problem)) {
+    match (cause_clause(problem), place_of(problem)) {
         (Some(cause), _) => format!("{failure}, because {cause}"),
         (None, Some(place)) => format!("{failure} because of {place}"),
         (None, None) => failure.to_owned(),
@@ -130,7 +131,7 @@ fn failure_reason(problem: &Problem) -> String {
 
 /// Returns the cause of a fatal problem as a clause, if its code and its place say all about it. Any other cause needs
 /// the statement of its finding.
-pub(crate) fn named_cause(problem: &Problem) -> Option<String> {
+pub(crate) fn cause_clause(problem: &Problem) -> Option<String> {
     let dir = problem.dir.as_ref()?.display();
     let place = place_of(problem)?;
     Some(match problem.finding.code {
@@ -149,7 +150,7 @@ pub(crate) fn named_cause(problem: &Problem) -> Option<String> {
 /// Returns the file that a problem is in, or else its partition or log dir.
 fn place_of(problem: &Problem) -> Option<String> {
     let file = problem.finding.file.as_deref().filter(|file| *file != ".");
-    match (subject(problem), file) {
+    match (partition_or_dir(problem), file) {
         (Some(subject), Some(file)) if !file.starts_with('/') => Some(format!("{subject}/{file}")),
         (_, Some(file)) => Some(file.to_owned()),
         (subject, None) => subject,
@@ -173,10 +174,10 @@ fn loss_reason(places: &[Option<String>], has_valid_records: bool) -> String {
 }
 
 /// Describes the damage that is known to be on disk, without a final period.
-pub(crate) fn disk_damage_text(known: &DiskDamage) -> String {
-    match known {
+pub(crate) fn disk_damage_text(disk_damage: &DiskDamage) -> String {
+    match disk_damage {
         DiskDamage::Records { partition, damage, more } => damage_text(partition, *damage, *more),
-        DiskDamage::RemovedHead(partition) => format!("The oldest segments of {partition} are missing"),
+        DiskDamage::OldestSegmentsMissing(partition) => format!("The oldest segments of {partition} are missing"),
         DiskDamage::EmptiedSegment(partition) => format!("A segment of {partition} has lost its records"),
     }
 }
@@ -188,13 +189,13 @@ fn damage_text(partition: &str, damage: Damage, more: usize) -> String {
     format!("{partition} is damaged at {}{others}", damage.offsets_text())
 }
 
-fn caution_reason(warnings: usize, unchecked: usize) -> String {
-    let warned = plural(warnings as u64, "warning", "warnings");
-    match (warnings, unchecked) {
+fn caution_reason(warnings: usize, skipped_checks: usize) -> String {
+    let warnings_text = plural(warnings as u64, "warning", "warnings");
+    match (warnings, skipped_checks) {
         (0, 0) => "no problems in what Kafka reads at startup".to_owned(),
         (0, _) => "not everything was checked".to_owned(),
-        (_, 0) => format!("Kafka will start, with {warned}"),
-        _ => format!("{warned}, and not everything was checked"),
+        (_, 0) => format!("Kafka will start, with {warnings_text}"),
+        _ => format!("{warnings_text}, and not everything was checked"),
     }
 }
 
@@ -214,9 +215,9 @@ impl StartRisk {
 pub(crate) fn health_headline(health: &Health) -> String {
     let label = health.label.text();
     let reason = health_sentences(health, &TimeZone::system()).join(" ");
-    if health.label == Label::WritesFail {
+    if health.label == VerdictLabel::WritesFail {
         // Scripts look for DEGRADED at the start of this line.
-        return format!("{}: {label}. {reason}", Label::Degraded.text());
+        return format!("{}: {label}. {reason}", VerdictLabel::Degraded.text());
     }
     format!("{label}: {reason}")
 }
@@ -224,22 +225,21 @@ pub(crate) fn health_headline(health: &Health) -> String {
 /// Returns the reason for a running broker's verdict: losses at startup, the main cause, its effect on writes, its
 /// details, and then a second cause.
 pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
-    let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
-    // Drop `Unavailable` as a second cause, because `writes_text` already reports the partitions that refuse writes.
-    let also = health.also.as_ref().filter(|also| !matches!(also, HealthCause::Unavailable(_)));
-    let also = also.map(|cause| format!("Also: {}", statement(cause, zone)));
-    let mut sentences = Vec::from_iter(losses);
-    sentences.push(statement(&health.cause, zone));
+    let mut sentences = Vec::from_iter((health.startup_losses > 0).then(|| losses_text(health.startup_losses)));
+    sentences.push(health_cause_text(&health.cause, zone));
     sentences.extend(writes_text(health));
     sentences.extend(match &health.cause {
-        HealthCause::Quorum(_) | HealthCause::Unavailable(_) => {
-            Vec::from_iter(health.node_kind.sample().and_then(|sample| fenced_text(sample.log.as_ref()?)))
+        HealthCause::Quorum(_) | HealthCause::PartitionsUnavailable(_) => {
+            Vec::from_iter(health.node_kind.controller_sample().and_then(|sample| fenced_text(sample.log.as_ref()?)))
         }
         HealthCause::NotChecked(_) if health.node_kind.is_controller() => vec!["All voters are in sync.".to_owned()],
         HealthCause::Launching if health.node_kind.is_controller() => Vec::new(),
         cause => cause_details(cause),
     });
-    sentences.extend(also);
+    // Drop `PartitionsUnavailable` as a second cause, because `writes_text` already reports those partitions.
+    let second_cause =
+        health.second_cause.as_ref().filter(|cause| !matches!(cause, HealthCause::PartitionsUnavailable(_)));
+    sentences.extend(second_cause.map(|cause| format!("Also: {}", health_cause_text(cause, zone))));
     sentences.retain(|sentence| !sentence.is_empty());
     sentences
 }
@@ -248,42 +248,46 @@ pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> 
 fn writes_text(health: &Health) -> Option<String> {
     let is_diagnosed = health.cause.diagnosis().is_some_and(|found| found.code == Diagnosis::WRITES_REFUSED);
     match (&health.cause, health.writes) {
-        (HealthCause::Unavailable(_), _) => None,
-        (_, Writes::RefusedInLog) if is_diagnosed => None,
-        (_, Writes::Refused(state)) => Some(state_text(state)),
-        (_, Writes::RefusedInLog) => Some("Kafka's log shows that it refuses writes.".to_owned()),
-        (HealthCause::PeerFault { effect, .. }, Writes::Accepted { is_local, .. }) => {
-            Some(format!("{} {}", state_text(*effect), writes_succeed(is_local)))
+        (HealthCause::PartitionsUnavailable(_), _) => None,
+        (_, WriteStatus::RefusedInLog) if is_diagnosed => None,
+        (_, WriteStatus::Refused(state)) => Some(worst_partitions_text(state)),
+        (_, WriteStatus::RefusedInLog) => Some("Kafka's log shows that it refuses writes.".to_owned()),
+        (HealthCause::PeerFault { effect, .. }, WriteStatus::Accepted { is_local, .. }) => {
+            Some(format!("{} {}", worst_partitions_text(*effect), writes_succeed_text(is_local)))
         }
-        (HealthCause::PeerFault { effect, .. }, Writes::Unknown) => {
-            Some(format!("{} It is unknown whether writes succeed.", state_text(*effect)))
+        (HealthCause::PeerFault { effect, .. }, WriteStatus::Unknown) => {
+            Some(format!("{} It is unknown whether writes succeed.", worst_partitions_text(*effect)))
         }
-        (_, Writes::Accepted { under_replicated: 1.., is_local }) => Some(writes_succeed(is_local).to_owned()),
-        (_, Writes::Accepted { .. } | Writes::Unknown) => None,
+        (_, WriteStatus::Accepted { under_replicated: 1.., is_local }) => {
+            Some(writes_succeed_text(is_local).to_owned())
+        }
+        (_, WriteStatus::Accepted { .. } | WriteStatus::Unknown) => None,
     }
 }
 
 /// Says why the cluster gave no answer, whatever the verdict is.
 pub(crate) fn unreachable_text(health: &Health) -> Option<String> {
-    Some(sentence(&format!("the cluster could not be reached: {}", health.unreachable.as_ref()?)))
+    Some(sentence(&format!("the cluster could not be reached: {}", health.unreachable_reason.as_ref()?)))
 }
 
 /// Returns the sentence that states a cause. `cause_details` has the sentences that follow it.
-pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
-    let fixed = match cause {
+pub(crate) fn health_cause_text(cause: &HealthCause, zone: &TimeZone) -> String {
+    let fixed_text = match cause {
         HealthCause::ForbiddenStartup { .. } => "This startup is not safe.",
         HealthCause::CannotRegister { .. } => "The broker cannot register with a controller.",
         HealthCause::Launching => "The JVM is running.",
         HealthCause::Stopping => "The broker is shutting down.",
         HealthCause::StoppingInRecovery(_) => "Kafka finishes its whole recovery before it shuts down.",
-        HealthCause::Absent(Membership::Fenced) => "The process is up, but the cluster sees this broker as down.",
-        HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
-        HealthCause::Stuck(None) => "The replicas here do not catch up.",
-        HealthCause::Awaited | HealthCause::Projecting => "The broker is running.",
-        HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
+        HealthCause::FencedOrSilent(Membership::Fenced) => {
+            "The process is up, but the cluster sees this broker as down."
+        }
+        HealthCause::FencedOrSilent(_) => "The process is up, but this broker does not answer requests.",
+        HealthCause::StuckFollower(None) => "The replicas here do not catch up.",
+        HealthCause::AwaitsFirstSample | HealthCause::AwaitsVolumeForecast => "The broker is running.",
+        HealthCause::ClusterUnreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
         HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
         HealthCause::NotListed => "All replicas are in sync, but the cluster does not list this node as a broker.",
-        HealthCause::InSync { partitions: 0, only_here: Some(_), .. } => {
+        HealthCause::InSync { partitions: 0, only_in_sync_here: Some(_), .. } => {
             "The cluster answers, and this broker has no replicas."
         }
         HealthCause::InSync { partitions: 0, .. } => "The cluster answers and has no partitions.",
@@ -291,42 +295,45 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
             return format!("All replicas of {} are in sync.", plural(*partitions, "partition", "partitions"));
         }
         HealthCause::CannotWrite(problem) => {
-            return format!("Kafka may be unable to create or open files in {}.", subject(problem).unwrap_or_default());
+            return format!(
+                "Kafka may be unable to create or open files in {}.",
+                partition_or_dir(problem).unwrap_or_default()
+            );
         }
         HealthCause::NotChecked(skipped) => return skipped.finding.text.clone(),
-        HealthCause::KillAhead { at, by, .. } => {
-            return format!("The broker will be killed at {} by {by}.", clock(*at, zone));
+        HealthCause::KillAhead { at, killed_by, .. } => {
+            return format!("The broker will be killed at {} by {killed_by}.", clock(*at, zone));
         }
         HealthCause::SlowRecovery { kafka_seconds, offline_seconds, .. } => {
             let kafka = duration(*kafka_seconds);
             let offline = duration(*offline_seconds);
             return format!("Kafka's recovery needs {kafka} more, and krescue's about {offline}.");
         }
-        HealthCause::DoomedLoop { history, .. } | HealthCause::CrashLoop { history } => return sentence(history),
+        HealthCause::RecoveryKillLoop { history, .. } | HealthCause::CrashLoop { history } => return sentence(history),
         HealthCause::FailuresOvercome { progress, .. } | HealthCause::Starting(progress) => {
             return startup_text(*progress);
         }
         HealthCause::OtherKrescue(pid) => return format!("Another krescue (process {pid}) is changing the log dirs."),
         HealthCause::StartupLosses(losses) => return losses_text(*losses),
-        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.reason.clone(),
+        HealthCause::Diagnosed(diagnosis) | HealthCause::AwaitsQuorum(diagnosis) => return diagnosis.reason.clone(),
         HealthCause::StalledStartup { seconds, .. } => {
             return format!("The startup has made no progress for {}.", duration(*seconds));
         }
         HealthCause::UnconfirmedIsr(id) => {
             return format!("Broker {id} does not answer, although the cluster lists it. The ISR may be old.");
         }
-        HealthCause::Full { dir, free, .. } => return format!("{dir} has {} free.", bytes(*free)),
+        HealthCause::VolumeFull { dir, free, .. } => return format!("{dir} has {} free.", bytes(*free)),
         HealthCause::FailedDir { dir, state } => {
             return format!("The log dir {dir} is {}.", state.label().to_lowercase());
         }
-        HealthCause::Filling { worst: (dir, pressure), .. } => return filling_state(dir, pressure),
+        HealthCause::VolumeFilling { worst: (dir, pressure), .. } => return filling_text(dir, pressure),
         HealthCause::PeerFault { peer, dir: None, .. } => return format!("Broker {peer} is down."),
         HealthCause::PeerFault { peer, dir: Some(dir), .. } => {
             return format!("The log dir {dir} of broker {peer} is offline.");
         }
-        HealthCause::Unavailable(state) => return state_text(*state),
-        HealthCause::Stuck(Some((id, cause))) => {
-            return format!("Broker {id} does not catch up: {}.", replicas::cause(cause));
+        HealthCause::PartitionsUnavailable(state) => return worst_partitions_text(*state),
+        HealthCause::StuckFollower(Some((id, cause))) => {
+            return format!("Broker {id} does not catch up: {}.", replicas::lag_cause_text(cause));
         }
         HealthCause::CatchingUp { peer, replicas, seconds_left } => {
             let behind = match peer {
@@ -335,11 +342,15 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
             };
             return format!("{behind} not in sync yet{}.", progress(None, *seconds_left));
         }
-        HealthCause::CatchingUpOnDisk(seen) => match seen.fenced {
+        HealthCause::CatchingUpByLocalMetadata(state) => match state.fenced {
             None => "The broker is up, but has not registered with the controller.",
             Some(true) => "The broker is up, but the controller still fences it.",
             Some(false) => {
-                return format!("{} of {} not in sync yet.", count(seen.not_in_sync), partitions_are(seen.partitions));
+                return format!(
+                    "{} of {} not in sync yet.",
+                    count(state.not_in_sync),
+                    partitions_are(state.partitions)
+                );
             }
         },
         HealthCause::EmergencySetting { first, more } => {
@@ -350,9 +361,9 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
             );
         }
         HealthCause::Quorum(cause) => return controller::cause_text(cause),
-        HealthCause::Damaged(known) => return format!("{}.", disk_damage_text(known)),
+        HealthCause::Damaged(damage) => return format!("{}.", disk_damage_text(damage)),
     };
-    fixed.to_owned()
+    fixed_text.to_owned()
 }
 
 /// Returns what follows the statement of the main cause.
@@ -371,7 +382,7 @@ fn cause_details(cause: &HealthCause) -> Vec<String> {
             vec![format!("The cause of the {failed} failed startups before it is gone.")]
         }
         HealthCause::Launching => vec![NOT_LOADING.to_owned()],
-        HealthCause::Full { is_offline, pressure, .. } => {
+        HealthCause::VolumeFull { is_offline, pressure, .. } => {
             let effect = if *is_offline {
                 "Kafka has taken it offline, and runs no retention there."
             } else {
@@ -379,23 +390,23 @@ fn cause_details(cause: &HealthCause) -> Vec<String> {
             };
             [effect.to_owned()].into_iter().chain(pressure.as_ref().map(cause_text)).collect()
         }
-        HealthCause::Filling { worst, urgent } => [cause_text(&worst.1)]
-            .into_iter()
-            .chain(urgent.as_ref().map(|volume| filling_state(&volume.0, &volume.1)))
-            .collect(),
-        HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
-        HealthCause::CannotWrite(problem) => vec![finding_sentence(problem.finding.statement())],
-        HealthCause::NotChecked(_) => vec!["All replicas are in sync.".to_owned()],
-        HealthCause::InSync { out_of_reach, .. } => {
-            Vec::from_iter(out_of_reach_text(out_of_reach).map(|text| text + "."))
+        HealthCause::VolumeFilling { worst: (_, pressure), urgent } => {
+            let urgent = urgent.as_ref().map(|volume| filling_text(&volume.0, &volume.1));
+            [cause_text(pressure)].into_iter().chain(urgent).collect()
         }
-        HealthCause::Projecting => vec!["Measuring how its volumes grow.".to_owned()],
-        HealthCause::Awaited => vec!["Checking its replicas and its files.".to_owned()],
+        HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
+        HealthCause::CannotWrite(problem) => vec![finding_sentence(problem.finding.first_sentence())],
+        HealthCause::NotChecked(_) => vec!["All replicas are in sync.".to_owned()],
+        HealthCause::InSync { inaccessible_sources, .. } => {
+            Vec::from_iter(out_of_reach_text(inaccessible_sources).map(|text| text + "."))
+        }
+        HealthCause::AwaitsVolumeForecast => vec!["Measuring how its volumes grow.".to_owned()],
+        HealthCause::AwaitsFirstSample => vec!["Checking its replicas and its files.".to_owned()],
         _ => Vec::new(),
     }
 }
 
-pub(crate) fn state_text(state: WorstPartitions) -> String {
+pub(crate) fn worst_partitions_text(state: WorstPartitions) -> String {
     match state {
         WorstPartitions::Leaderless(count) => {
             let them = if count == 1 { "it" } else { "them" };
@@ -409,7 +420,7 @@ pub(crate) fn state_text(state: WorstPartitions) -> String {
 }
 
 /// Says that writes succeed. With `is_local`, only this broker's partitions were checked, so it claims no more.
-fn writes_succeed(is_local: bool) -> &'static str {
+fn writes_succeed_text(is_local: bool) -> &'static str {
     if is_local { "Writes still succeed on this broker." } else { "Writes still succeed." }
 }
 
@@ -459,7 +470,7 @@ mod tests {
 
     fn headline(code: FindingCode, text: &str) -> String {
         let problem = Problem::new(code, StartupEffect::Exits, text).dir(Path::new("/data1"));
-        let facts = CheckFacts { broker: BrokerState::Stopped, by_rules: vec![problem], ..CheckFacts::default() };
+        let facts = CheckFacts { broker: BrokerState::Stopped, rule_problems: vec![problem], ..CheckFacts::default() };
         start_headline(&judge(&facts, None))
     }
 

@@ -7,7 +7,6 @@ use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Cleanup, Truncate};
 use crate::terms::{CommandLine, TopicPartition};
 
-/// Returns the value of `--hand-over`.
 pub(crate) fn hand_over_value(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "none",
@@ -16,7 +15,6 @@ pub(crate) fn hand_over_value(hand_over: HandOver) -> &'static str {
     }
 }
 
-/// Returns the first eight digits of a hash.
 pub(crate) fn short_hash(hash: &str) -> &str {
     hash.get(..8).unwrap_or(hash)
 }
@@ -32,8 +30,9 @@ pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
     if plan.is_balance() {
         return CommandLine::balance().build();
     }
+    // These commands need the partition and its target, which only that partition's verdict has.
     let with_arguments = plan.partitions().find_map(|log| match &log.verdict {
-        Verdict::Truncate(cut) => Some(truncation(log.topic_partition.as_ref()?, cut.asked).build()),
+        Verdict::Truncate(cut) => Some(truncate_command(log.topic_partition.as_ref()?, cut.asked).build()),
         Verdict::Salvage(_) if plan.act == PlanKind::Salvage => {
             Some(CommandLine::salvage().partition(log.topic_partition.as_ref()?).build())
         }
@@ -59,8 +58,7 @@ pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
     })
 }
 
-/// Returns the command that truncates `partition`.
-pub(crate) fn truncation(partition: &TopicPartition, target: TruncationTarget) -> Builder<Truncate> {
+pub(crate) fn truncate_command(partition: &TopicPartition, target: TruncationTarget) -> Builder<Truncate> {
     let line = CommandLine::truncate().partition(partition);
     match target {
         TruncationTarget::Offset(offset) => line.delete_from(offset),

@@ -1,21 +1,21 @@
 //! The totals of a plan, and the *phrase* that the operator types to confirm it. The phrase depends on the plan's
 //! class: A (no data loss) takes `y`, B (what Kafka would delete too) names what changes, and C (data loss) the loss.
+//! A plan that `accepts_losses` only records the operator's consent to records that are lost already.
 
+use super::command_line::short_hash;
+use super::text;
+use crate::plan::loss::{Count, LossAccount, LossCause, OtherCopies, RecordState};
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{
     AdminAction, AdminChange, Class, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, StepAction, Verdict,
 };
 
-use crate::plan::preflight::METADATA_LOG_DIR;
+/// A longer name would wrap in the prompt, so the phrase has a number in its place.
+pub(super) const MAX_TYPED_NAME: usize = 40;
 
-use super::command_line::short_hash;
-use crate::plan::loss::{Count, LossAccount, LossCause, OtherCopies, RecordState};
-use crate::present::text;
-
-/// The totals of a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PlanSummary {
-    /// The partitions that the plan changes.
-    pub changed: u64,
+    pub changed_partitions: u64,
     /// The bytes removed from `.log` files.
     pub cut_bytes: u64,
     /// The bytes that must be saved in the quarantine, by file length.
@@ -23,17 +23,14 @@ pub struct PlanSummary {
     pub freed_bytes: u64,
     /// The bytes that move to another log dir.
     pub moved_bytes: u64,
-    /// The partitions that need a decision.
-    pub asks: u64,
+    pub undecided_partitions: u64,
     /// The valid bytes that the plan deletes.
     pub lost_bytes: u64,
     /// The valid records that the plan deletes; `None` if they cannot be counted.
     pub lost_records: Option<u64>,
     /// The partitions that Kafka cannot load.
-    pub refused: u64,
-    /// The partitions that could not be read.
-    pub unreadable: u64,
-    /// The bytes that Kafka reads at startup.
+    pub refused_partitions: u64,
+    pub unreadable_partitions: u64,
     pub startup_reads: u64,
 }
 
@@ -48,8 +45,10 @@ impl PlanSummary {
         for log in partitions {
             sum.startup_reads += log.scan_bytes;
             match &log.verdict {
+                // `Ask` means that Kafka would delete valid records. It is `accepted` once the operator has chosen a
+                // repair.
                 Verdict::Ask(ask) if ask.accepted => sum.add_loss(ask.lost_bytes, ask.lost_records),
-                Verdict::Ask(_) => sum.asks += 1,
+                Verdict::Ask(_) => sum.undecided_partitions += 1,
                 Verdict::Truncate(cut) => sum.add_loss(cut.lost_bytes, cut.lost_records),
                 Verdict::Delete(deletion) => {
                     sum.freed_bytes += deletion.freed;
@@ -60,11 +59,11 @@ impl PlanSummary {
                     sum.moved_bytes += relocation.bytes;
                 }
                 Verdict::Salvage(salvage) => sum.add_loss(salvage.lost_bytes(), Some(salvage.lost_records())),
-                Verdict::Refused { .. } => sum.refused += 1,
-                Verdict::Unreadable { .. } => sum.unreadable += 1,
+                Verdict::Refused { .. } => sum.refused_partitions += 1,
+                Verdict::Unreadable { .. } => sum.unreadable_partitions += 1,
                 Verdict::Nothing | Verdict::Recover | Verdict::Mend | Verdict::TakeBack | Verdict::Skipped { .. } => {}
             }
-            if log.verdict.is_applied() && !log.steps.is_empty() {
+            if log.is_changed() {
                 sum.add_steps(log);
             }
         }
@@ -77,7 +76,7 @@ impl PlanSummary {
     }
 
     fn add_steps(&mut self, log: &PartitionPlan) {
-        self.changed += 1;
+        self.changed_partitions += 1;
         // A move removes only files that it has copied.
         let is_move = matches!(log.verdict, Verdict::Move(_));
         for step in &log.steps {
@@ -92,8 +91,8 @@ impl PlanSummary {
     }
 
     /// Returns how many partitions the plan leaves unrecovered.
-    pub fn left(&self) -> u64 {
-        self.asks + self.refused + self.unreadable
+    pub fn unresolved_partitions(&self) -> u64 {
+        self.undecided_partitions + self.refused_partitions + self.unreadable_partitions
     }
 }
 
@@ -102,25 +101,25 @@ impl PlanSummary {
 pub(crate) enum Phrase {
     /// `y`. Anything else means no.
     Yes,
-    /// Exactly this text.
     Exactly(String),
 }
 
 impl Phrase {
     /// Returns a phrase that always confirms `plan`. It depends on the risk alone.
-    pub(crate) fn of(plan: &RecoveryPlan, host: &str) -> Self {
+    pub(crate) fn basic(plan: &RecoveryPlan, host: &str) -> Self {
         let is_metadata = matches!(plan.act, PlanKind::Metadata(_));
         match plan.class() {
             None | Some(Class::A) => Self::Yes,
             Some(_) if plan.accepts_losses() => Self::Exactly(format!("{host} accept loss")),
             Some(Class::B) if is_metadata => Self::Exactly(METADATA_LOG_DIR.to_owned()),
             Some(Class::C) if is_metadata => Self::Exactly(format!("{host} metadata")),
-            Some(Class::B) => Self::Exactly(match changed_partitions(plan).as_slice() {
+            Some(Class::B) => Self::Exactly(match changed_names(plan).as_slice() {
                 [name] => (*name).to_owned(),
                 names => names.len().max(1).to_string(),
             }),
             Some(Class::C) => {
                 let sum = PlanSummary::of(plan);
+                // Moved bytes count too, because the move of the last in-sync replica is class C.
                 let bytes = sum.lost_bytes.saturating_add(sum.moved_bytes);
                 Self::Exactly(format!("{host} {}", text::bytes(bytes)))
             }
@@ -128,12 +127,12 @@ impl Phrase {
     }
 
     /// Returns a phrase that always confirms this change of the running cluster.
-    pub(crate) fn of_admin_change(plan: &AdminChange, host: &str) -> Self {
+    pub(crate) fn basic_for_admin(plan: &AdminChange, host: &str) -> Self {
         match plan.class() {
             Class::A => Self::Yes,
-            Class::B => Self::Exactly(plan.object()),
+            Class::B => Self::Exactly(plan.object_name()),
             Class::C => {
-                let loss = plan.loss.bytes.map_or_else(|| plan.object(), text::bytes);
+                let loss = plan.loss.bytes.map_or_else(|| plan.object_name(), text::bytes);
                 Self::Exactly(format!("{host} {loss}"))
             }
         }
@@ -150,51 +149,47 @@ impl Phrase {
 /// The phrase that the command line and the dashboard ask for, such as `orders-1 205 records`, and others they accept.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Confirmation {
-    pub(crate) shown: Phrase,
+    pub(crate) phrase: Phrase,
     /// What the phrase stands for, if it is a bare number.
     pub(crate) meaning: Option<String>,
-    /// Phrases that are accepted but not shown: that of earlier releases (`Phrase::of`), and any that was shortened.
-    released: Vec<Phrase>,
+    /// Phrases that are accepted but not shown: the basic one of `Phrase::basic`, and any that was shortened.
+    alternatives: Vec<Phrase>,
 }
 
 impl Confirmation {
-    /// Chooses the phrase for a plan on a stopped broker's files, such as `orders-1 205 records`. The last `match`
-    /// picks a shorter phrase for some plans, and the long one then stays valid too.
-    pub(super) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
-        let deleted = loss.of_cause(LossCause::Plan);
-        let deleted = deleted.filter(|entry| entry.state != RecordState::Expired);
+    /// Chooses the phrase for a plan on a stopped broker's files. The `long` phrase names what changes or is lost. Some
+    /// plans show a shorter one, and the long one then stays valid too.
+    pub(super) fn of_offline(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
+        let deleted = loss.of_cause(LossCause::Plan).filter(|entry| entry.state != RecordState::Expired);
         let mut names: Vec<_> = deleted.clone().map(|entry| entry.partition.as_str()).collect();
         names.dedup();
+        let count = Count::total(deleted.clone()).value();
         let text = match plan.class() {
             _ if plan.accepts_losses() => None,
             Some(Class::C) if !names.is_empty() => {
-                let amount = match Count::total(deleted.clone()).number() {
-                    Some(count) => records(count),
-                    None => text::bytes(deleted.clone().map(|entry| entry.bytes).sum()),
-                };
-                Some(format!("{} {amount}", object(&names)))
+                let amount = count.map_or_else(|| text::bytes(deleted.map(|entry| entry.bytes).sum()), typed_records);
+                Some(format!("{} {amount}", name_or_count(&names)))
             }
+            // The plan deletes no record, but a file that may be another program's data.
             Some(Class::C) if plan.partitions().any(PartitionPlan::deletes_unrecognized) => {
                 Some(format!("delete {}", text::bytes(PlanSummary::of(plan).freed_bytes)))
             }
-            Some(Class::B) => {
-                Some(changed_partitions(plan)).filter(|names| !names.is_empty()).map(|names| object(&names))
-            }
+            Some(Class::B) if let changed @ [_, ..] = changed_names(plan).as_slice() => Some(name_or_count(changed)),
             _ => None,
         };
-        let long = Self::new(text, Phrase::of(plan, host));
+        let long = Self::new(text, Phrase::basic(plan, host));
+        // No record is lost if another broker provably has each one that the plan deletes or that is gone already.
         let loses_nothing = loss.entries.iter().all(|entry| {
             entry.other_copies == OtherCopies::Proved
                 || !matches!(entry.cause, LossCause::Plan | LossCause::AlreadyLost)
         });
-        let count = Count::total(deleted).number();
         match (plan.act, plan.class(), names.as_slice(), count) {
             _ if plan.undoes.is_some() => long,
             (PlanKind::Recover | PlanKind::Salvage, Some(Class::B), ..) if loses_nothing => {
                 long.shortened(Phrase::Yes, None)
             }
             // Ask for the freed size. The review of a cleanup never shows the total number of partitions.
-            (PlanKind::CleanUp, Some(Class::B), ..) if changed_partitions(plan).len() > 1 => {
+            (PlanKind::CleanUp, Some(Class::B), ..) if changed_names(plan).len() > 1 => {
                 let size = text::bytes(PlanSummary::of(plan).freed_bytes);
                 long.shortened(Phrase::Exactly(format!("free {size}")), None)
             }
@@ -204,78 +199,77 @@ impl Confirmation {
                 long.shortened(Phrase::Exactly(count.to_string()), Some(meaning))
             }
             (_, Some(Class::C), [name], Some(count @ 1..)) if name.len() > MAX_TYPED_NAME && !plan.accepts_losses() => {
-                long.shortened(Phrase::Exactly(records(count)), None)
+                long.shortened(Phrase::Exactly(typed_records(count)), None)
             }
             _ => long,
         }
     }
 
-    /// Shows the phrase `shown` in place of the current one, which is still accepted.
-    fn shortened(mut self, shown: Phrase, meaning: Option<String>) -> Self {
-        self.released.push(std::mem::replace(&mut self.shown, shown));
+    /// Shows the phrase `shorter` in place of the current one, which is still accepted.
+    fn shortened(mut self, shorter: Phrase, meaning: Option<String>) -> Self {
+        self.alternatives.push(std::mem::replace(&mut self.phrase, shorter));
         Self { meaning, ..self }
     }
 
     pub(super) fn of_admin_change(plan: &AdminChange, loss: &LossAccount, host: &str) -> Self {
         let size: u64 = loss.entries.iter().map(|entry| entry.bytes).sum();
-        // The loss of a config change is estimated from bytes; that of a deletion is an exact offset range.
-        let amount = match (&plan.act, Count::total(&loss.entries).number()) {
-            (AdminAction::DeleteRecords { .. }, Some(count)) => Some(records(count)),
+        let count = Count::total(&loss.entries).value();
+        // A deletion names its records, because it has an exact offset range. A config change names its estimated
+        // bytes. The phrase says "unknown loss" instead of a size of 0 if records are lost or compacted sooner.
+        let amount = match (&plan.act, count) {
+            (AdminAction::DeleteRecords { .. }, Some(count)) => Some(typed_records(count)),
             _ if loss.only_compacts_sooner() => None,
             (_, Some(count)) if size > 0 || count == 0 => Some(text::bytes(size)),
             _ => None,
         };
         let text = (plan.class() == Class::C)
-            .then(|| format!("{} {}", plan.object(), amount.as_deref().unwrap_or("unknown loss")));
-        let long = Self::new(text, Phrase::of_admin_change(plan, host));
-        match Count::total(&loss.entries).number() {
-            Some(count @ 1..) if plan.class() != Class::A && plan.object().len() > MAX_TYPED_NAME => {
-                long.shortened(Phrase::Exactly(records(count)), None)
+            .then(|| format!("{} {}", plan.object_name(), amount.as_deref().unwrap_or("unknown loss")));
+        let long = Self::new(text, Phrase::basic_for_admin(plan, host));
+        match count {
+            Some(count @ 1..) if plan.class() != Class::A && plan.object_name().len() > MAX_TYPED_NAME => {
+                long.shortened(Phrase::Exactly(typed_records(count)), None)
             }
             _ => long,
         }
     }
 
-    /// Shows `text`, or `released` without one. `released` is the phrase of earlier releases, and is always accepted.
-    pub(crate) fn new(text: Option<String>, released: Phrase) -> Self {
-        Self { shown: text.map_or_else(|| released.clone(), Phrase::Exactly), meaning: None, released: vec![released] }
+    /// Shows `text`, or `basic` without one. `basic` is always accepted, because scripts may rely on it.
+    pub(crate) fn new(text: Option<String>, basic: Phrase) -> Self {
+        Self { phrase: text.map_or_else(|| basic.clone(), Phrase::Exactly), meaning: None, alternatives: vec![basic] }
     }
 
     /// Checks whether `typed` confirms the plan. Numbers may be typed with commas, as the plan shows them.
     pub(crate) fn accepts(&self, typed: &str) -> bool {
-        let mut phrases = std::iter::once(&self.shown).chain(&self.released);
+        let mut phrases = std::iter::once(&self.phrase).chain(&self.alternatives);
         phrases.any(|phrase| phrase.accepts(typed) || phrase.accepts(&typed.replace(',', "")))
     }
 
-    /// Checks whether `typed` begins the phrase of an earlier release.
-    pub(crate) fn begins_with(&self, typed: &str) -> bool {
-        self.released.iter().any(|phrase| matches!(phrase, Phrase::Exactly(text) if text.starts_with(typed)))
+    /// Checks whether `typed` begins one of the phrases that are accepted but not shown.
+    pub(crate) fn begins_alternative(&self, typed: &str) -> bool {
+        self.alternatives.iter().any(|phrase| matches!(phrase, Phrase::Exactly(text) if text.starts_with(typed)))
     }
 }
 
-/// A longer name would wrap in the prompt, so the number of lost records stands for it.
-const MAX_TYPED_NAME: usize = 40;
-
-fn records(count: u64) -> String {
+/// Returns a number of records without commas, as it is typed.
+pub(super) fn typed_records(count: u64) -> String {
     text::plural(count, "record", "records").replace(',', "")
 }
 
-/// Returns the name of the only partition, or their number.
-fn object(names: &[&str]) -> String {
+fn name_or_count(names: &[&str]) -> String {
     match names {
         [name] => (*name).to_owned(),
         _ => format!("{} partitions", names.len()),
     }
 }
 
-fn changed_partitions(plan: &RecoveryPlan) -> Vec<&str> {
+/// Returns the names of the changed partitions. A backup that is deleted goes by the hash of its plan.
+fn changed_names(plan: &RecoveryPlan) -> Vec<&str> {
     plan.partitions()
-        .filter(|log| log.verdict.is_applied() && !log.steps.is_empty())
+        .filter(|log| log.is_changed())
         .map(|log| log.purged_plan().map_or(log.dir_name.as_str(), short_hash))
         .collect()
 }
 
-/// Returns the risk of a class as a short label.
 pub(crate) fn class_label(class: Option<Class>) -> &'static str {
     match class {
         None | Some(Class::A) => "No data loss",

@@ -1,4 +1,4 @@
-//! Words the quorum and the metadata log of a dedicated controller, a KRaft node without the broker role.
+//! Describes the quorum and the metadata log of a dedicated controller, a KRaft node without the broker role.
 
 use serde::Serialize;
 
@@ -11,19 +11,20 @@ use crate::observe::cluster::Quorum;
 use crate::route::next_step::QuorumTask;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, Timestamp};
 
-/// The headings of [`member_cells`].
+const MAX_IDS: usize = 4;
+
 pub(crate) const MEMBER_COLUMNS: [&str; 6] = ["NODE", "ROLE", "STATE", "LAG", "LAST FETCH", "ADDRESS"];
 
 pub(crate) fn cause_text(cause: &QuorumCause) -> String {
     match cause {
-        QuorumCause::Awaited => "The controller is running. Checking its quorum and its volume.".to_owned(),
-        QuorumCause::Unknown(why) => no_view_text(why),
+        QuorumCause::AwaitsFirstSample => "The controller is running. Checking its quorum and its volume.".to_owned(),
+        QuorumCause::Unknown(why) => no_leader_answer_text(why),
         QuorumCause::NotFollowing { leader } => {
             format!("This controller does not fetch the metadata log from the leader, controller {leader}.")
         }
         QuorumCause::VotersDown { ids, may_fail } => {
             let verb = if ids.len() == 1 { "does" } else { "do" };
-            sentence(&format!("{} {verb} not fetch the metadata log. {}", controllers(ids), margin_text(*may_fail)))
+            sentence(&format!("{} {verb} not fetch the metadata log. {}", controllers(ids), may_fail_text(*may_fail)))
         }
         QuorumCause::VotersUnreachable(ids) => {
             let verb = if ids.len() == 1 { "accepts" } else { "accept" };
@@ -51,7 +52,7 @@ pub(crate) fn cause_text(cause: &QuorumCause) -> String {
     }
 }
 
-pub(crate) fn no_view_text(why: &NoLeaderView) -> String {
+pub(crate) fn no_leader_answer_text(why: &NoLeaderView) -> String {
     match why {
         NoLeaderView::NeedsLogin => "The controller listener needs a login, so the voters' lag is unknown.".to_owned(),
         NoLeaderView::NoLeader => "No controller answers as the leader. An election may be under way.".to_owned(),
@@ -59,7 +60,7 @@ pub(crate) fn no_view_text(why: &NoLeaderView) -> String {
     }
 }
 
-fn margin_text(may_fail: Option<usize>) -> String {
+fn may_fail_text(may_fail: Option<usize>) -> String {
     match may_fail {
         None => "Too few voters are left to change the metadata.".to_owned(),
         Some(0) => "If one more voter fails, the quorum is lost.".to_owned(),
@@ -68,12 +69,12 @@ fn margin_text(may_fail: Option<usize>) -> String {
 }
 
 fn controllers(ids: &[i32]) -> String {
-    format!("{} {}", if ids.len() == 1 { "controller" } else { "controllers" }, short_list(ids, 4))
+    format!("{} {}", if ids.len() == 1 { "controller" } else { "controllers" }, short_list(ids, MAX_IDS))
 }
 
 /// Returns what the metadata shows to be wrong with the brokers and the partitions. It is no fault of the controller.
-pub(crate) fn cluster_trouble(log: &MetadataLogSample) -> Option<String> {
-    let refused = log.refusals.worst().map(super::broker_verdict::state_text);
+pub(crate) fn cluster_problems_text(log: &MetadataLogSample) -> Option<String> {
+    let refused = log.refusals.worst().map(super::broker_verdict::worst_partitions_text);
     let sentences: Vec<String> = fenced_text(log).into_iter().chain(refused).collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
@@ -82,14 +83,14 @@ pub(super) fn fenced_text(log: &MetadataLogSample) -> Option<String> {
     match log.fenced_brokers.as_slice() {
         [] => None,
         [id] => Some(format!("Broker {id} is fenced.")),
-        ids => Some(format!("Brokers {} are fenced.", short_list(ids, 4))),
+        ids => Some(format!("Brokers {} are fenced.", short_list(ids, MAX_IDS))),
     }
 }
 
 pub(crate) fn task_text(task: &QuorumTask, options: &GlobalOptions) -> String {
     let status = CommandLine::status();
     match task {
-        QuorumTask::BringBack(ids) => {
+        QuorumTask::StartVoters(ids) => {
             let hosts = if ids.len() == 1 { "its host" } else { "their hosts" };
             format!(
                 "Bring {} back, and stop no other controller until then. Run {status} on {hosts}.",
@@ -102,7 +103,7 @@ pub(crate) fn task_text(task: &QuorumTask, options: &GlobalOptions) -> String {
         QuorumTask::CheckNetwork { leader } => {
             format!("Check this controller's server log, and its network path to controller {leader}.")
         }
-        QuorumTask::AddAgain(id) => format!(
+        QuorumTask::AddVoterAgain(id) => format!(
             "Remove the old voter {id} with kafka-metadata-quorum.sh remove-controller, then run its add-controller on \
              that host."
         ),
@@ -148,7 +149,7 @@ pub(crate) fn member_cells(member: &QuorumMember, this_node: Option<i32>) -> [St
 pub(crate) fn leader_text(sample: &ControllerSample) -> String {
     match (&sample.leader_view, sample.stored_leader) {
         (Ok(quorum), _) => {
-            let margin = match quorum.may_fail() {
+            let margin = match quorum.tolerated_failures() {
                 Some(0) | None => "No voter may fail.".to_owned(),
                 Some(voters) => format!("{} may fail.", plural(voters as u64, "voter", "voters")),
             };
@@ -222,7 +223,7 @@ impl ControllerStatus {
             leader_id: quorum.map(|quorum| quorum.leader),
             leader_epoch: quorum.map(|quorum| quorum.epoch),
             high_watermark: quorum.map(|quorum| quorum.high_watermark.0),
-            may_fail: quorum.and_then(Quorum::may_fail),
+            may_fail: quorum.and_then(Quorum::tolerated_failures),
             members: sample.members(),
             metadata_log: sample.log.as_ref().map(|log| MetadataLogStatus {
                 dir: log.dir.display().to_string(),

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::leaders::names;
+use super::leaders::name_list;
 use super::text::{bytes, plural, topic_list};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::terms::CommandLine;
@@ -40,9 +40,8 @@ impl RemovedSegments {
     pub(crate) fn diagnosis(&self) -> Diagnosis {
         let count = plural(self.count, "segment", "segments");
         let size = bytes(self.bytes);
-        let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
-        // `but` ends the reason, `first` precedes the dashboard's key hint, and `step` precedes the command.
-        let (but, first, step) = match &self.copies {
+        let what = format!("removed {count} ({size}) of {}", name_list(&self.partitions));
+        let (danger, before_key_hint, step) = match &self.copies {
             QuarantinedCopies::None => ("Only the broker's open files keep them here.", "", "Save them"),
             QuarantinedCopies::Outdated(_) if self.needs_current_copy => (
                 "The broker has written to them since the save.",
@@ -55,17 +54,13 @@ impl RemovedSegments {
                     CommandLine::preflight(),
                     dir.display()
                 );
-                return Diagnosis::new(
-                    "segments_removed",
-                    Harm::Risk,
-                    format!("Someone {what}. The quarantine has a copy."),
-                    step,
-                );
+                let reason = format!("Someone {what}. The quarantine has a copy.");
+                return Diagnosis::new("segments_removed", Harm::Risk, reason, step);
             }
         };
-        let reason = format!("Do not restart yet: someone {what}. {but}");
+        let reason = format!("Do not restart yet: someone {what}. {danger}");
         Diagnosis::new("segments_removed", Harm::Loss, reason, format!("{step}: {}", self.command))
-            .on_screen(Some(SAVE_KEY), format!("{first}press {SAVE_KEY} to save them."))
+            .with_dashboard_step(Some(SAVE_KEY), format!("{before_key_hint}press {SAVE_KEY} to save them."))
     }
 }
 
@@ -102,8 +97,8 @@ impl DeletedTopics {
     }
 
     pub(crate) fn diagnosis(&self) -> Diagnosis {
-        let words = if self.has_stray { self.step() } else { format!("Press {SAVE_KEY} to save the records.") };
-        Diagnosis::new("topic_deleted", Harm::Note, self.reason(), self.step()).on_screen(None, words)
+        let hint = if self.has_stray { self.step() } else { format!("Press {SAVE_KEY} to save the records.") };
+        Diagnosis::new("topic_deleted", Harm::Note, self.reason(), self.step()).with_dashboard_step(None, hint)
     }
 }
 
@@ -112,12 +107,12 @@ pub(crate) fn lowered_retention<'a>(topics: impl Iterator<Item = &'a str>, comma
     let reason = format!("A lowered retention is deleting records of {}.", topic_list(topics));
     let step = format!("If that is a mistake, save them now, then correct the setting: {command}");
     Diagnosis::new("retention_lowered", Harm::Note, reason, step)
-        .on_screen(None, format!("Press {SAVE_KEY} to save the records."))
+        .with_dashboard_step(None, format!("Press {SAVE_KEY} to save the records."))
 }
 
 /// Describes a `topic` with its new limit, which Kafka has yet to apply. `command` sets the old limit.
 pub(crate) fn pending_retention(topic: &str, command: &str) -> Diagnosis {
     let reason = format!("A lowered retention is about to delete records of {topic}.");
     let step = format!("If that is a mistake, set the old limit before Kafka's next retention check: {command}");
-    Diagnosis::new("retention_lowered", Harm::Note, reason, &step).on_screen(None, step)
+    Diagnosis::new("retention_lowered", Harm::Note, reason, &step).with_dashboard_step(None, step)
 }

@@ -151,17 +151,13 @@ impl DumpRow {
         self
     }
 
-    /// Returns the fields after the first `skipped` as text.
     pub(crate) fn fields_text(&self, skipped: usize) -> String {
-        let fields = self.fields.iter().skip(skipped);
-        let fields = fields.map(|(name, value)| format!("{name} {value}"));
+        let fields = self.fields.iter().skip(skipped).map(|(name, value)| format!("{name} {value}"));
         fields.collect::<Vec<_>>().join("  ")
     }
 
-    /// Returns the values without their names.
     pub(crate) fn values_text(&self) -> String {
-        let values = self.fields.iter().map(|(_, value)| value.to_string());
-        values.collect::<Vec<_>>().join(" ")
+        self.fields.iter().map(|(_, value)| value.to_string()).collect::<Vec<_>>().join(" ")
     }
 
     pub(crate) fn append(&mut self, other: Self) {
@@ -171,8 +167,7 @@ impl DumpRow {
     /// Adds the kind and the fields to a JSON object.
     pub(crate) fn serialize_entries<M: SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
         map.serialize_entry("kind", self.kind)?;
-        let mut fields = self.fields.iter();
-        fields.try_for_each(|(name, value)| map.serialize_entry(name, value))
+        self.fields.iter().try_for_each(|(name, value)| map.serialize_entry(name, value))
     }
 }
 

@@ -27,14 +27,14 @@ const MIN_PART_LEN: usize = 3;
 
 /// The entries of one file.
 #[derive(Debug)]
-pub(crate) struct Group {
+pub(crate) struct CatalogGroup {
     /// The file's name without its suffix. JSON output uses it.
     pub(crate) name: &'static str,
     pub(crate) title: &'static str,
     pub(crate) entries: Vec<CatalogEntry>,
 }
 
-impl Group {
+impl CatalogGroup {
     /// Returns the program whose behavior [`CatalogEntry::kafka`] describes.
     pub(crate) fn program(&self) -> &'static str {
         match self.name {
@@ -44,28 +44,23 @@ impl Group {
     }
 }
 
-/// The explanation of one code.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct CatalogEntry {
     /// The code, spelled as krescue prints it.
     pub(crate) code: &'static str,
-    /// Other names that lead to this entry.
     pub(crate) aliases: Vec<&'static str>,
     pub(crate) title: String,
     pub(crate) meaning: String,
-    /// What Kafka does about it.
     pub(crate) kafka: String,
     pub(crate) fix: Vec<FixStep>,
     pub(crate) details: Vec<String>,
 }
 
 impl CatalogEntry {
-    /// Returns the code and its aliases.
     pub(crate) fn names(&self) -> impl Iterator<Item = &'static str> {
         std::iter::once(self.code).chain(self.aliases.iter().copied())
     }
 
-    /// Returns the commands of the fix.
     pub(crate) fn commands(&self) -> impl Iterator<Item = &str> {
         self.fix.iter().filter_map(|step| match step {
             FixStep::Command(line) => Some(line.as_str()),
@@ -97,7 +92,7 @@ pub(crate) enum FixStep {
 
 macro_rules! group {
     ($name:literal, $title:literal) => {
-        Group {
+        CatalogGroup {
             name: $name,
             title: $title,
             entries: parse(include_str!(concat!("../../assets/explain/", $name, ".txt"))),
@@ -105,7 +100,7 @@ macro_rules! group {
     };
 }
 
-static CATALOG: LazyLock<Vec<Group>> = LazyLock::new(|| {
+static CATALOG: LazyLock<Vec<CatalogGroup>> = LazyLock::new(|| {
     vec![
         group!("verdicts", "Verdicts"),
         group!("terms", "Risk classes, repairs and other terms"),
@@ -122,35 +117,34 @@ static CATALOG: LazyLock<Vec<Group>> = LazyLock::new(|| {
 });
 
 /// Returns the groups in the order in which they are listed.
-pub(crate) fn groups() -> &'static [Group] {
+pub(crate) fn groups() -> &'static [CatalogGroup] {
     &CATALOG
 }
 
-/// Returns every entry with its group.
-pub(crate) fn entries() -> impl Iterator<Item = (&'static Group, &'static CatalogEntry)> {
+pub(crate) fn entries() -> impl Iterator<Item = (&'static CatalogGroup, &'static CatalogEntry)> {
     groups().iter().flat_map(|group| group.entries.iter().map(move |entry| (group, entry)))
 }
 
 /// Returns the entry with this code or alias. Case, the separator between words and surrounding brackets are ignored.
-pub(crate) fn find(code: &str) -> Option<(&'static Group, &'static CatalogEntry)> {
-    let wanted = normalize(code);
-    entries().find(|(_, entry)| entry.names().any(|name| normalize(name) == wanted))
+pub(crate) fn find(code: &str) -> Option<(&'static CatalogGroup, &'static CatalogEntry)> {
+    let query = normalize(code);
+    entries().find(|(_, entry)| entry.names().any(|name| normalize(name) == query))
 }
 
 /// Returns the codes that resemble or contain `code`, the closest first.
 pub(crate) fn suggestions(code: &str) -> Vec<&'static str> {
-    let wanted = normalize(code);
-    let mut close: Vec<(f64, &'static str)> = entries()
+    let query = normalize(code);
+    let mut candidates: Vec<(f64, &'static str)> = entries()
         .filter_map(|(_, entry)| {
             let name = normalize(entry.code);
-            let similarity = strsim::normalized_damerau_levenshtein(&wanted, &name);
-            let is_part = wanted.len() >= MIN_PART_LEN && name.contains(&wanted);
+            let similarity = strsim::normalized_damerau_levenshtein(&query, &name);
+            let is_part = query.len() >= MIN_PART_LEN && name.contains(&query);
             (is_part || similarity >= MIN_SIMILARITY).then_some((similarity, entry.code))
         })
         .collect();
-    close.order_by(|a, b| b.0.total_cmp(&a.0));
-    close.truncate(MAX_SUGGESTIONS);
-    close.into_iter().map(|(_, code)| code).collect()
+    candidates.order_by(|a, b| b.0.total_cmp(&a.0));
+    candidates.truncate(MAX_SUGGESTIONS);
+    candidates.into_iter().map(|(_, code)| code).collect()
 }
 
 /// Returns the letters and digits of `code` in lower case, with `_` between its words.
@@ -160,8 +154,7 @@ fn normalize(code: &str) -> String {
 }
 
 fn parse(file: &'static str) -> Vec<CatalogEntry> {
-    let blocks = file.strip_prefix("== ").unwrap_or(file).split("\n== ");
-    blocks.filter_map(parse_entry).collect()
+    file.strip_prefix("== ").unwrap_or(file).split("\n== ").filter_map(parse_entry).collect()
 }
 
 fn parse_entry(block: &'static str) -> Option<CatalogEntry> {

@@ -54,7 +54,6 @@ pub struct BrokerFacts {
     /// Whether `version` is a guess. A recording says that only in `version_source`.
     #[serde(skip)]
     pub is_version_guessed: bool,
-    /// The path of `server.properties`.
     pub config: Option<PathBuf>,
     #[serde(rename = "presence")]
     pub broker_state: BrokerRunState,
@@ -116,6 +115,5 @@ pub struct BackupFacts {
     pub who: String,
     pub partitions: Vec<String>,
     pub bytes: u64,
-    /// Why the plan cannot be undone, or `None` if it can.
-    pub why_not: Option<String>,
+    pub undo_refusal: Option<String>,
 }

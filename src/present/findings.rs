@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 
 use super::facts::BrokerRunState;
-use super::partition_text::fitting_names;
+use super::partition_text::fitting_name_count;
 use super::status::segment_bytes;
 use super::text::{bytes, count, finding_sentence, plural};
-use crate::check::verdict::{StartupImpact, subject};
+use crate::check::verdict::{StartupImpact, partition_or_dir};
 use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
@@ -56,11 +56,9 @@ impl Occasion {
 pub(crate) enum FindingLayout {
     /// Harmless notes are only counted.
     Brief,
-    /// Nothing is hidden.
     Verbose,
 }
 
-/// The findings that have one impact.
 #[derive(Debug)]
 pub(crate) struct FindingSection {
     pub(crate) impact: StartupImpact,
@@ -68,7 +66,7 @@ pub(crate) struct FindingSection {
     pub(crate) title: String,
     pub(crate) rows: Vec<FindingRow>,
     /// A sentence that counts the findings which have no row.
-    pub(crate) hidden: Option<String>,
+    pub(crate) hidden_text: Option<String>,
 }
 
 /// The text of one finding, or of several that read the same. It contains no control characters.
@@ -82,32 +80,32 @@ pub(crate) struct FindingRow {
     pub(crate) details: Vec<String>,
 }
 
-/// One finding, or several that read the same.
 struct FindingGroup<'a> {
     first: &'a Problem,
     /// The same finding in other files or partitions.
     repeats: Vec<&'a Problem>,
     /// The later segments that Kafka deletes because of this finding.
-    dropped: Vec<&'a Problem>,
+    deleted_segments: Vec<&'a Problem>,
 }
 
 impl FindingGroup<'_> {
-    fn findings(&self) -> u64 {
+    fn count(&self) -> u64 {
         1 + self.repeats.len() as u64
     }
 
     fn lost_bytes(&self) -> u64 {
-        let others: u64 = self.repeats.iter().chain(&self.dropped).map(|problem| problem.finding.lost_bytes).sum();
+        let others: u64 =
+            self.repeats.iter().chain(&self.deleted_segments).map(|problem| problem.finding.lost_bytes).sum();
         self.first.finding.lost_bytes + others
     }
 
     fn subject(&self) -> String {
-        let total = self.findings();
+        let total = self.count();
         if total == 1 {
-            return printable(&subject(self.first).unwrap_or_else(|| "broker".to_owned()));
+            return printable(&partition_or_dir(self.first).unwrap_or_else(|| "broker".to_owned()));
         }
-        let noun = match (&self.first.finding.file, &self.first.partition) {
-            (Some(file), _) if file != "." => "files",
+        let noun = match (file_of(self.first), &self.first.partition) {
+            (Some(_), _) => "files",
             (_, Some(_)) => "partitions",
             (_, None) => "log dirs",
         };
@@ -117,12 +115,12 @@ impl FindingGroup<'_> {
     fn row(&self, layout: FindingLayout) -> FindingRow {
         let finding = &self.first.finding;
         let mut lines = Vec::new();
-        if !self.dropped.is_empty() {
-            let segments = plural(self.dropped.len() as u64, "later segment", "later segments");
+        if !self.deleted_segments.is_empty() {
+            let segments = plural(self.deleted_segments.len() as u64, "later segment", "later segments");
             lines.push(format!("Kafka would also delete {segments}."));
         }
         if self.repeats.is_empty() {
-            lines.extend(location(self.first));
+            lines.extend(location_line(self.first));
         } else {
             lines.extend(self.places_line(layout));
         }
@@ -139,10 +137,10 @@ impl FindingGroup<'_> {
 
     fn places_line(&self, layout: FindingLayout) -> Option<String> {
         let all = std::iter::once(&self.first).chain(&self.repeats);
-        let mut places: Vec<String> = all.filter_map(|problem| subject(problem)).collect();
+        let mut places: Vec<String> = all.filter_map(|problem| partition_or_dir(problem)).collect();
         places.dedup();
         let more = match layout {
-            FindingLayout::Brief => places.len() - fitting_names(&places, MAX_PLACES),
+            FindingLayout::Brief => places.len() - fitting_name_count(&places, MAX_PLACES),
             FindingLayout::Verbose => 0,
         };
         places.truncate(places.len() - more);
@@ -164,19 +162,19 @@ pub(crate) fn sections(problems: &[Problem], occasion: Occasion, layout: Finding
 }
 
 fn section(problems: &[&Problem], impact: StartupImpact, occasion: Occasion, layout: FindingLayout) -> FindingSection {
-    let mut entries = group(problems);
+    let mut groups = group_problems(problems);
     if impact == StartupImpact::DataLoss {
-        entries.order_by_key(|entry| Reverse(entry.lost_bytes()));
+        groups.order_by_key(|group| Reverse(group.lost_bytes()));
     }
-    let total = entries.iter().map(FindingGroup::findings).sum();
+    let total = groups.iter().map(FindingGroup::count).sum();
     let is_hidden = layout == FindingLayout::Brief && impact == StartupImpact::Note;
     let hidden = is_hidden.then(|| plural(total, "harmless note is", "harmless notes are"));
-    let rows = if is_hidden { Vec::new() } else { entries.iter().map(|entry| entry.row(layout)).collect() };
+    let rows = if is_hidden { Vec::new() } else { groups.iter().map(|group| group.row(layout)).collect() };
     FindingSection {
         impact,
         title: format!("{} ({})", occasion.title(impact), count(total)),
         rows,
-        hidden: hidden.map(|what| format!("{what} hidden. Show all with --verbose.")),
+        hidden_text: hidden.map(|what| format!("{what} hidden. Show all with --verbose.")),
     }
 }
 
@@ -190,8 +188,8 @@ pub(crate) fn summary(with_problems: u64, partitions: u64, total_bytes: u64) -> 
     }
 }
 
-/// Says in how many of the `selected` partitions the scan found problems. An empty selection means all partitions except
-/// the metadata log, which a scan does not read.
+/// Says in how many of the `selected` partitions the scan found problems. An empty selection means all partitions
+/// except the metadata log, which a scan does not read.
 pub(crate) fn scan_summary(
     plan: &RecoveryPlan,
     selected: &[TopicPartition],
@@ -216,16 +214,17 @@ pub(crate) fn scan_summary(
     } else {
         summary(with_problems, partitions, total_bytes)
     };
-    let is_elsewhere =
+    // Impacts sort worst first, so this counts warnings and worse.
+    let is_host_problem =
         |problem: &&Problem| problem.partition.is_none() && StartupImpact::of(problem) <= StartupImpact::Warning;
-    match problems.iter().filter(is_elsewhere).count() as u64 {
+    match problems.iter().filter(is_host_problem).count() as u64 {
         0 => text,
         others => format!("Found {} with the log dirs or the settings. {text}", plural(others, "problem", "problems")),
     }
 }
 
 /// Says what limits the result: batches that were not read, or a broker that may be writing.
-pub(crate) fn unread_text(broker_state: &BrokerRunState, skipped_batches: bool) -> Option<String> {
+pub(crate) fn scan_limits_text(broker_state: &BrokerRunState, skipped_batches: bool) -> Option<String> {
     let state = match broker_state {
         BrokerRunState::Down => None,
         BrokerRunState::Running { .. } => Some("The broker is running.".to_owned()),
@@ -239,41 +238,41 @@ pub(crate) fn unread_text(broker_state: &BrokerRunState, skipped_batches: bool) 
 
 /// Checks whether Kafka would delete the problem's segment. `SegmentDropped` also reports a segment that is already
 /// missing, which shows as a loss of 0 bytes and does not count here.
-fn is_dropped(problem: &Problem) -> bool {
+fn is_deleted_segment(problem: &Problem) -> bool {
     let finding = &problem.finding;
     let is_missing = finding.severity == Severity::Loss && finding.lost_bytes == 0;
     finding.code == FindingCode::SegmentDropped && !is_missing
 }
 
 /// Merges findings that read the same, and attaches deleted segments to the finding before them in their partition.
-fn group<'a>(problems: &[&'a Problem]) -> Vec<FindingGroup<'a>> {
-    let mut entries: Vec<FindingGroup<'a>> = Vec::new();
+fn group_problems<'a>(problems: &[&'a Problem]) -> Vec<FindingGroup<'a>> {
+    let mut groups: Vec<FindingGroup<'a>> = Vec::new();
     let mut by_text: HashMap<_, usize> = HashMap::new();
     for &problem in problems {
         let finding = &problem.finding;
-        if is_dropped(problem)
-            && let Some(cause) = entries.last_mut()
+        if is_deleted_segment(problem)
+            && let Some(cause) = groups.last_mut()
             && (&cause.first.dir, &cause.first.partition) == (&problem.dir, &problem.partition)
         {
-            cause.dropped.push(problem);
+            cause.deleted_segments.push(problem);
             continue;
         }
         // A finding with a position in its file is never merged: the operator needs that position.
         let is_located = finding.position.is_some() || problem.line.is_some();
-        let index = if is_located || is_dropped(problem) {
-            entries.len()
+        let index = if is_located || is_deleted_segment(problem) {
+            groups.len()
         } else {
-            let key = (finding.code, &finding.text, &finding.next);
-            *by_text.entry(key).or_insert(entries.len())
+            *by_text.entry((finding.code, &finding.text, &finding.next)).or_insert(groups.len())
         };
-        match entries.get_mut(index) {
-            Some(entry) => entry.repeats.push(problem),
-            None => entries.push(FindingGroup { first: problem, repeats: Vec::new(), dropped: Vec::new() }),
+        match groups.get_mut(index) {
+            Some(group) => group.repeats.push(problem),
+            None => groups.push(FindingGroup { first: problem, repeats: Vec::new(), deleted_segments: Vec::new() }),
         }
     }
-    entries
+    groups
 }
 
+/// Returns the file of a problem. A finding names the directory itself as ".".
 fn file_of(problem: &Problem) -> Option<&str> {
     problem.finding.file.as_deref().filter(|file| *file != ".")
 }
@@ -286,7 +285,6 @@ pub(crate) fn path_of(problem: &Problem) -> PathBuf {
     path
 }
 
-/// Returns a problem's path and text in one line.
 pub(crate) fn problem_text(problem: &Problem) -> String {
     let path = path_of(problem);
     let text = &problem.finding.text;
@@ -298,7 +296,7 @@ pub(crate) fn problem_text(problem: &Problem) -> String {
 }
 
 /// Returns the full path of a problem's file or partition, with its line or byte.
-fn location(problem: &Problem) -> Option<String> {
+fn location_line(problem: &Problem) -> Option<String> {
     if file_of(problem).is_none() && problem.partition.is_none() {
         return None;
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use super::text::{offset, plural};
-use crate::format::argument::is_named;
+use crate::format::argument::is_selected_by;
 use crate::plan::SavedCommit;
 use crate::terms::{CommandLine, LeaderEpoch, Offset, TopicPartition};
 
@@ -46,11 +46,10 @@ pub(crate) struct GroupRow {
     pub(crate) commit: SavedCommit,
     pub(crate) has_members: Option<bool>,
     /// The log start offset and the log end offset, if they are known.
-    pub(crate) log: Option<(Offset, Offset)>,
-    /// Set if the commit is beyond a cut.
+    pub(crate) log_range: Option<(Offset, Offset)>,
     pub(crate) cut: Option<Cut>,
     /// Whether the partition may have been truncated below the commit, although nothing proves it.
-    pub(crate) is_unproved: bool,
+    pub(crate) may_be_cut: bool,
     /// A cut that only the commit's leader epoch suggests. It is no proof, because some clients commit an old epoch.
     pub(crate) suspected_cut: Option<Offset>,
 }
@@ -82,7 +81,7 @@ impl CommitState {
 impl GroupRow {
     /// Checks whether `name` is the commit's group, topic or partition.
     pub(crate) fn has_name(&self, name: &str) -> bool {
-        self.group == name || is_named(&self.partition, name)
+        self.group == name || is_selected_by(&self.partition, name)
     }
 
     pub(crate) fn new(group: &str, partition: TopicPartition, commit: SavedCommit) -> Self {
@@ -91,18 +90,18 @@ impl GroupRow {
             partition,
             commit,
             has_members: None,
-            log: None,
+            log_range: None,
             cut: None,
-            is_unproved: false,
+            may_be_cut: false,
             suspected_cut: None,
         }
     }
 
     pub(crate) fn state(&self) -> CommitState {
-        match self.log {
+        match self.log_range {
             _ if self.cut.is_some() => CommitState::BeyondCut,
             None => CommitState::Unknown,
-            Some(_) if self.is_unproved || self.suspected_cut.is_some() => CommitState::Unknown,
+            Some(_) if self.may_be_cut || self.suspected_cut.is_some() => CommitState::Unknown,
             Some((start, _)) if self.commit.offset < start => CommitState::BeforeStart,
             Some(_) => CommitState::Ok,
         }
@@ -113,7 +112,7 @@ impl GroupRow {
         if self.cut.is_some() {
             return None;
         }
-        let (start, end) = self.log?;
+        let (start, end) = self.log_range?;
         u64::try_from(end.0.saturating_sub(self.commit.offset.max(start).0)).ok()
     }
 
@@ -127,7 +126,9 @@ impl GroupRow {
                 "The partition was truncated at offset {} after this commit, so the group can skip the new records from there.",
                 offset(cut.offset)
             ),
-            (None, CommitState::Unknown) if self.log.is_none() => "The partition's log is not available.".to_owned(),
+            (None, CommitState::Unknown) if self.log_range.is_none() => {
+                "The partition's log is not available.".to_owned()
+            }
             (None, _) if let Some(at) = self.suspected_cut => format!(
                 "The commit's leader epoch points to a truncation at offset {}, but some clients commit an old epoch. If the \
                  partition was truncated there, reset the group with kafka-consumer-groups.sh --reset-offsets --to-offset {at}.",
@@ -141,14 +142,13 @@ impl GroupRow {
     }
 }
 
-/// The commits of some groups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct GroupReport {
     /// The commits, ordered by group and partition.
     pub(crate) rows: Vec<GroupRow>,
-    /// Why some groups are missing, one phrase each.
-    pub(crate) unknown: Vec<String>,
-    /// Phrases about share groups. They commit no offsets, so they change no verdict.
+    /// Phrases that say why some groups or commits may be missing from `rows`.
+    pub(crate) missing_reasons: Vec<String>,
+    /// Notes that the positions of share groups are unknown. They commit no offsets, so the notes are no findings.
     pub(crate) share_groups: Vec<String>,
     pub(crate) is_from_disk: bool,
 }
@@ -156,14 +156,14 @@ pub(crate) struct GroupReport {
 impl GroupReport {
     /// Checks whether a commit is beyond a cut, or may be.
     pub(crate) fn has_findings(&self) -> bool {
-        !self.unknown.is_empty() || self.rows.iter().any(|row| row.state() <= CommitState::Unknown)
+        !self.missing_reasons.is_empty() || self.rows.iter().any(|row| row.state() <= CommitState::Unknown)
     }
 
-    /// Fails for a named group that is known to have no commit.
+    /// Fails for a named group without a commit, unless its commits may be missing or it may be a share group.
     pub(crate) fn check_named(&self, named: &[String]) -> Result<(), String> {
         let is_missing = |name: &&String| self.rows.iter().all(|row| row.group != **name);
         match named.iter().find(is_missing) {
-            Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => {
+            Some(name) if self.missing_reasons.is_empty() && self.share_groups.is_empty() => {
                 Err(format!("group {name} has no commits. List the groups with {}", CommandLine::groups()))
             }
             _ => Ok(()),
@@ -171,10 +171,10 @@ impl GroupReport {
     }
 
     /// Keeps the commits of these groups, topics and partitions. Fails if one is known to have none.
-    pub(crate) fn narrow(&mut self, names: &[String]) -> Result<(), String> {
+    pub(crate) fn retain_named(&mut self, names: &[String]) -> Result<(), String> {
         self.rows.retain(|row| names.iter().any(|name| row.has_name(name)));
         match names.iter().find(|name| !self.rows.iter().any(|row| row.has_name(name))) {
-            Some(name) if self.unknown.is_empty() => {
+            Some(name) if self.missing_reasons.is_empty() => {
                 Err(format!("no group, topic or partition named {name} has commits"))
             }
             _ => Ok(()),
@@ -182,21 +182,22 @@ impl GroupReport {
     }
 
     pub(crate) fn headline(&self) -> String {
-        let count = |is_wanted: fn(&&GroupRow) -> bool| {
-            let groups = self.rows.iter().filter(is_wanted).map(|row| &row.group);
+        let count_groups = |matches: fn(&&GroupRow) -> bool| {
+            let groups = self.rows.iter().filter(matches).map(|row| &row.group);
             groups.collect::<BTreeSet<_>>().len() as u64
         };
-        let groups = count(|_| true);
+        let groups = count_groups(|_| true);
         let all = plural(groups, "group", "groups");
-        let place = if self.is_from_disk { " The broker is stopped, so this comes from its disk." } else { "" };
-        match count(|row| row.cut.is_some()) {
+        let disk_note = if self.is_from_disk { " The broker is stopped, so this comes from its disk." } else { "" };
+        match count_groups(|row| row.cut.is_some()) {
             0 if self.has_findings() => format!(
-                "UNKNOWN: not everything could be checked, so a group may have committed an offset that was truncated.{place}"
+                "UNKNOWN: not everything could be checked, so a group may have committed an offset that was \
+                 truncated.{disk_note}"
             ),
-            0 if groups == 0 => format!("No consumer group has committed an offset.{place}"),
-            0 => format!("Checked {all}, and found no commit of an offset that was truncated.{place}"),
+            0 if groups == 0 => format!("No consumer group has committed an offset.{disk_note}"),
+            0 => format!("Checked {all}, and found no commit of an offset that was truncated.{disk_note}"),
             some => format!(
-                "BEYOND CUT: {} committed an offset that was truncated, and can skip new records.{place}",
+                "BEYOND CUT: {} committed an offset that was truncated, and can skip new records.{disk_note}",
                 plural(some, "group has", "groups have")
             ),
         }
@@ -204,7 +205,7 @@ impl GroupReport {
 }
 
 /// Says that groups must be empty for a reset. Returns `None` if there is no such group.
-pub(crate) fn members_text(groups: &BTreeSet<&str>) -> Option<String> {
+pub(crate) fn stop_consumers_text(groups: &BTreeSet<&str>) -> Option<String> {
     let names = groups.iter().copied().collect::<Vec<_>>().join(", ");
     let noun = if groups.len() == 1 { "group" } else { "groups" };
     (!groups.is_empty()).then(|| format!("Stop the consumers of {noun} {names}, which cannot be reset while they run."))

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use super::text::{self, plural};
 use crate::format::quantity::short_list;
 use crate::metadata::NodeMetadata;
-use crate::metadata::secrets::shown_config;
+use crate::metadata::secrets::redacted_config_value;
 use crate::plan::metadata::{LocalNode, RecommendedRepair};
 use crate::plan::preflight::{LogRemedy, METADATA_LOG_DIR, MetadataStartup, QuorumRole};
 use crate::terms::command_line::Builder;
@@ -16,17 +16,17 @@ use crate::terms::command_line::grammar::MetadataPlan;
 use crate::terms::{CommandLine, Placeholder};
 
 /// Returns three lines: the age and the features of the metadata, the quorum, and the features at format time.
-pub(crate) fn lines(metadata: &NodeMetadata) -> Vec<String> {
+pub(crate) fn summary_lines(metadata: &NodeMetadata) -> Vec<String> {
     let log = match metadata.as_of {
         Some((offset, at)) => format!(
             "The metadata log ends at offset {} ({} UTC). Features: {}.",
             text::offset(offset),
             text::date_time(at, &TimeZone::UTC),
-            features(&metadata.features)
+            features_text(&metadata.features)
         ),
         None => "The metadata log was not read, because the broker is running.".to_owned(),
     };
-    let leader = match &metadata.quorum {
+    let leader = match &metadata.quorum_state {
         None => "The quorum's leader is unknown: there is no quorum-state file".to_owned(),
         Some(Err(cause)) => format!("The quorum's leader is unknown: {cause}"),
         Some(Ok(state)) => {
@@ -45,23 +45,23 @@ pub(crate) fn lines(metadata: &NodeMetadata) -> Vec<String> {
         Some((ids, source)) => format!("{} (from {})", short_list(ids, usize::MAX), source.label()),
         None => "unknown".to_owned(),
     };
-    let formatted = match &metadata.bootstrap {
+    let bootstrap_features = match &metadata.bootstrap {
         None => "unknown features (no bootstrap.checkpoint)".to_owned(),
         Some(bootstrap) => match &bootstrap.features {
-            Ok(levels) => format!("{} (from {})", features(levels), bootstrap.file),
+            Ok(levels) => format!("{} (from {})", features_text(levels), bootstrap.file),
             Err(error) => format!("unknown features ({}: {error})", bootstrap.file),
         },
     };
-    vec![log, format!("{leader}. Voters: {voters}."), format!("The node was formatted with {formatted}.")]
+    vec![log, format!("{leader}. Voters: {voters}."), format!("The node was formatted with {bootstrap_features}.")]
 }
 
-/// Returns the quorum from a line of [`lines`] in a recording of the first release, which labelled that line.
+/// Returns the text about the quorum from a line of an old recording, in which that line starts with a label.
 pub(crate) fn recorded_quorum(line: &str) -> Option<&str> {
     line.strip_prefix("quorum: ")
 }
 
 /// Returns features and their levels, `metadata.version` first.
-pub(crate) fn features(levels: &BTreeMap<String, i16>) -> String {
+pub(crate) fn features_text(levels: &BTreeMap<String, i16>) -> String {
     const FIRST: &str = "metadata.version";
     let describe = |(name, level): (&String, &i16)| format!("{name} {level}");
     let first = levels.iter().filter(|(name, _)| *name == FIRST).map(describe);
@@ -70,21 +70,21 @@ pub(crate) fn features(levels: &BTreeMap<String, i16>) -> String {
     if parts.is_empty() { "no features".to_owned() } else { parts.join(", ") }
 }
 
-/// Returns the first line of `metadata check`: what startup would do. `is_quiet` means that there are no findings.
-pub(crate) fn check_headline(node: &LocalNode, advice: RecommendedRepair, is_quiet: bool) -> &'static str {
-    let is_broker = node.list("process.roles").any(|role| role == "broker");
+/// Returns the first line of `metadata check`: what startup would do.
+pub(crate) fn check_headline(node: &LocalNode, advice: RecommendedRepair, has_no_findings: bool) -> &'static str {
+    let is_broker = node.list_property("process.roles").any(|role| role == "broker");
     let is_empty = node.records.image.topics().next().is_none();
     match node.diagnosis.startup {
         // A controller has no partitions that would show the loss.
-        MetadataStartup::Starts if is_quiet && is_empty && !is_broker => {
+        MetadataStartup::Starts if has_no_findings && is_empty && !is_broker => {
             "The metadata log is intact, but has no topic. If the cluster had topics, do not start the brokers: this \
              controller has lost its log."
         }
-        MetadataStartup::Starts if is_quiet => "The metadata log is intact. No repair is needed.",
+        MetadataStartup::Starts if has_no_findings => "The metadata log is intact. No repair is needed.",
         MetadataStartup::Starts if advice == RecommendedRepair::None => "The node will start with all its metadata.",
         MetadataStartup::Starts => "The node will start, but some of its partitions are stray or will be.",
         MetadataStartup::Refetches => "The node will fetch the missing metadata from the quorum leader.",
-        MetadataStartup::Unknown if node.diagnosis.is_of_vendor => {
+        MetadataStartup::Unknown if node.diagnosis.is_confluent_server => {
             "NOT CHECKED: krescue does not understand the metadata of Confluent Server."
         }
         MetadataStartup::Unknown => "It is unknown what the node will do with its metadata log.",
@@ -106,7 +106,7 @@ pub(crate) fn check_rows(node: &LocalNode) -> Vec<(&'static str, String)> {
         QuorumRole::Unknown => "Unknown. Name server.properties with --config.".to_owned(),
     };
     let mut rows = vec![("Role", role)];
-    rows.extend(node.home().map(|home| ("Directory", home.path.join(METADATA_LOG_DIR).display().to_string())));
+    rows.extend(node.metadata_home().map(|home| ("Directory", home.path.join(METADATA_LOG_DIR).display().to_string())));
     if let Some(log) = node.inspection() {
         let segments = log.segments.first().map_or_else(
             || "None".to_owned(),
@@ -125,7 +125,7 @@ pub(crate) fn check_rows(node: &LocalNode) -> Vec<(&'static str, String)> {
         let end = node.records.end;
         rows.push(("End", format!("Offset {} in epoch {}", text::offset(end.offset), end.epoch)));
     }
-    if node.diagnosis.is_of_vendor {
+    if node.diagnosis.is_confluent_server {
         rows.push(("Repairs", "None: this is the metadata of Confluent Server".to_owned()));
     } else if node.check_understood().is_err() {
         let text = "Only those that write no records: krescue does not know this release or one of its records";
@@ -137,7 +137,8 @@ pub(crate) fn check_rows(node: &LocalNode) -> Vec<(&'static str, String)> {
     rows
 }
 
-/// Returns the explanation of the recommended repair, and the subcommand that plans it.
+/// Returns the explanation of the recommended repair, and the subcommand that plans it. `backup` is given only if it
+/// loses less than that repair, so it wins.
 pub(crate) fn advice_step(
     node: &LocalNode,
     advice: RecommendedRepair,
@@ -156,6 +157,7 @@ fn step_without_backup(node: &LocalNode, advice: RecommendedRepair) -> Option<(&
     let repair = CommandLine::metadata_repair();
     Some(match advice {
         RecommendedRepair::None => return None,
+        // These repairs write records, which krescue refuses if it does not know the release or one of its records.
         RecommendedRepair::Merge | RecommendedRepair::Copy | RecommendedRepair::Rebuild
             if node.check_understood().is_err() =>
         {
@@ -171,6 +173,7 @@ fn step_without_backup(node: &LocalNode, advice: RecommendedRepair) -> Option<(&
             "Stop all brokers, because they hold the other copies. Bring the longest one here with its meta.properties, then run:",
             repair.from(Placeholder::Dir),
         ),
+        // `LogRemedy::None` means that the log's files load as they are, so the rebuild only adds partitions.
         RecommendedRepair::Rebuild if node.diagnosis.remedy == LogRemedy::None => (
             "The log does not know some partitions on this host. Unless their topics were deleted on purpose, plan to add them again:",
             CommandLine::metadata_rebuild(),
@@ -186,7 +189,8 @@ pub(crate) fn ids_text(ids: &[i32]) -> String {
     if ids.is_empty() { "none".to_owned() } else { short_list(ids, usize::MAX) }
 }
 
-/// Returns configs for display, without their secrets.
-pub(crate) fn shown_configs<'a>(configs: impl Iterator<Item = (&'a str, &'a str)>) -> BTreeMap<&'a str, &'a str> {
-    configs.map(|(key, value)| (key, shown_config(key, value))).collect()
+pub(crate) fn configs_without_secrets<'a>(
+    configs: impl Iterator<Item = (&'a str, &'a str)>,
+) -> BTreeMap<&'a str, &'a str> {
+    configs.map(|(key, value)| (key, redacted_config_value(key, value))).collect()
 }

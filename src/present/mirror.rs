@@ -1,9 +1,6 @@
-//! The state of MirrorMaker 2, computed once for each read, and the text about it. A *flow* copies one source cluster
-//! to one target. A *position* is the offset at which a group resumes on the target after a failover.
-//!
-//! The state has the records that a failover loses, for each flow and for each consumer group. The findings are lint
-//! results, and problems with the data that was read. The requests for a failover are here because both front ends
-//! make them.
+//! The state of MirrorMaker 2, computed once for each read, and the text about it: what a failover loses, the findings
+//! about the configuration, and the requests for a failover. A *flow* copies one source cluster to one target. A
+//! *position* is the offset at which a consumer group resumes on the target after a failover.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -13,8 +10,8 @@ use serde::Serialize;
 use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
     FailoverPosition, Flow, FlowName, FlowState, FlowStatus, Lint, LintSeverity, MirrorClusterFacts, MirrorFacts,
-    MissingPartition, PartitionLag, PositionNote, PositionSource, Translation, TranslationReason, VersionSource,
-    failover_positions, flow_status, groups_with, lint_with_version, version_of,
+    PartitionLag, PositionNote, PositionSource, Translation, TranslationReason, UnreadInternalPartition, VersionSource,
+    failover_positions, flow_status, groups_matching, lint_with_version, mirror_maker_version,
 };
 use crate::present::text::{age, bytes, count, duration, offset, plural, span};
 use crate::terms::command_line::CommandWord;
@@ -28,40 +25,38 @@ const STALLED_MS: i64 = 300_000;
 /// The number of partitions that are kept for the first page of the Mirror pane.
 const MAX_WORST: usize = 40;
 
-/// The state of MirrorMaker 2.
 #[derive(Debug, Clone, Default)]
 pub struct MirrorState {
     pub flows: Vec<MirrorFlow>,
     /// The findings of the lint rules, worst first.
     pub lints: Vec<Lint>,
-    /// The number of checks that were skipped because data is missing.
-    pub silent: usize,
+    pub skipped_checks: usize,
     /// The origins of the facts, one line each.
     pub sources: Vec<String>,
     /// The lines of `sources` about clusters that could not be reached.
     pub unreached: Vec<String>,
     /// The options of `krescue mirror` that read the same facts.
-    pub words: Vec<String>,
+    pub command_options: Vec<String>,
     /// The aliases of the running clusters, which were read over the network and not from log dirs.
-    pub living: Vec<String>,
+    pub running_clusters: Vec<String>,
     /// The time at which the oldest facts were read.
     pub read_at: Option<Timestamp>,
     /// The time given with `--now`. It replaces the dashboard's clock for ages.
-    pub clock: Option<Timestamp>,
+    pub fixed_now: Option<Timestamp>,
 }
 
 impl MirrorState {
     /// Returns the time of the last heartbeat of a flow that had stalled when it was read.
     pub(crate) fn stalled_since(&self, flow: &MirrorFlow) -> Option<Timestamp> {
         let status = &flow.status;
-        let heartbeat = status.heartbeat.or(status.worker_heartbeat)?;
-        let last = status.last_sync.map_or(heartbeat, |sync| sync.max(heartbeat));
+        let heartbeat = status.copied_heartbeat_at.or(status.worker_heartbeat_at)?;
+        let last = status.last_sync_at.map_or(heartbeat, |sync| sync.max(heartbeat));
         (self.read_at?.0.saturating_sub(last.0) > STALLED_MS).then_some(last)
     }
 
-    /// Computes everything that the pane shows from `facts`. `given` is the version that the user named.
+    /// Computes everything that the pane shows from `facts`. `given` is the version from `--mm2-version`.
     pub fn new(facts: &MirrorFacts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
-        let found = lint_with_version(facts, flows, given.is_some());
+        let report = lint_with_version(facts, flows, given.is_some());
         let labelled = |alias: &str, text: &str| format!("{alias}: {text}");
         let sources = facts.clusters.iter().flat_map(|(alias, cluster)| {
             let places =
@@ -69,21 +64,21 @@ impl MirrorState {
             places.map(move |place| labelled(alias, &place))
         });
         let unreached: Vec<_> = facts.unreached.keys().map(|alias| labelled(alias, "no broker answers")).collect();
-        let read = facts.clusters.values().flat_map(|cluster| &cluster.sources);
+        let all_sources = facts.clusters.values().flat_map(|cluster| &cluster.sources);
         let flows = flows.iter().map(|flow| MirrorFlow {
             name: flow.name.clone(),
             state: flow.state,
-            version: version_of(facts.clusters.get(&flow.name.target), given),
+            version: mirror_maker_version(facts.clusters.get(&flow.name.target), given),
             status: flow_status(facts, flow),
             positions: failover_positions(facts, flow),
         });
         Self {
             flows: flows.collect(),
-            silent: found.silent.len(),
-            lints: merge_repeated(found.lints),
+            skipped_checks: report.skipped.len(),
+            lints: merge_repeated(report.lints),
             sources: unreached.iter().cloned().chain(sources).collect(),
             unreached,
-            read_at: read.map(|source| source.read_at).min(),
+            read_at: all_sources.map(|source| source.read_at).min(),
             ..Self::default()
         }
     }
@@ -103,7 +98,6 @@ impl MirrorState {
 pub struct MirrorFlow {
     pub name: FlowName,
     pub state: FlowState,
-    /// The version of MirrorMaker 2, and how it is known.
     pub version: (KafkaVersion, VersionSource),
     /// What the flow copies, and how far it has got.
     pub status: FlowStatus,
@@ -113,22 +107,22 @@ pub struct MirrorFlow {
 
 /// Merges findings with the same text about the same flow, so that fifty groups do not hide another finding.
 fn merge_repeated(lints: Vec<Lint>) -> Vec<Lint> {
-    let mut all: Vec<(Lint, usize)> = vec![];
-    let mut places = BTreeMap::new();
+    let mut merged: Vec<(Lint, usize)> = vec![];
+    let mut index_by_key = BTreeMap::new();
     for lint in lints {
         let key = (lint.code, lint.flow.clone(), lint.text.clone());
-        let place = *places.entry(key).or_insert(all.len());
-        match all.get_mut(place) {
-            Some((_, more)) => *more += 1,
-            None => all.push((lint, 0)),
+        let index = *index_by_key.entry(key).or_insert(merged.len());
+        match merged.get_mut(index) {
+            Some((_, repeats)) => *repeats += 1,
+            None => merged.push((lint, 0)),
         }
     }
-    for (lint, more) in &mut all {
-        if let (Some(place), 1..) = (&mut lint.place, *more) {
-            *place = format!("{place} and {more} more");
+    for (lint, repeats) in &mut merged {
+        if let (Some(place), 1..) = (&mut lint.place, *repeats) {
+            *place = format!("{place} and {repeats} more");
         }
     }
-    all.into_iter().map(|(lint, _)| lint).collect()
+    merged.into_iter().map(|(lint, _)| lint).collect()
 }
 
 /// The state of MirrorMaker 2, or why it could not be read.
@@ -145,11 +139,10 @@ pub(crate) enum FailoverLoss {
 
 impl FailoverLoss {
     fn of(counted: u64, is_complete: bool) -> Self {
-        match counted {
-            _ if is_complete => Self::Exactly(counted),
-            0 => Self::Unknown,
-            _ => Self::AtLeast(counted),
+        if is_complete {
+            return Self::Exactly(counted);
         }
+        if counted == 0 { Self::Unknown } else { Self::AtLeast(counted) }
     }
 
     /// Returns a key that grows with urgency: no loss, then an unknown one, then the number of records.
@@ -171,38 +164,39 @@ impl FailoverLoss {
     }
 
     pub(crate) fn of_flow(status: &FlowStatus) -> Self {
-        let (behind, unknown) = status.behind();
-        let has_unknown_topic = status.topics.iter().any(|(_, topic)| topic.is_copied().is_none());
-        let is_complete = unknown == 0 && !has_unknown_topic && !status.partitions.is_empty();
+        let (behind, unknown_partitions) = status.total_lag_and_unknown_count();
+        let has_unknown_topic = status.topic_verdicts.iter().any(|(_, topic)| topic.is_copied().is_none());
+        let is_complete = unknown_partitions == 0 && !has_unknown_topic && !status.partitions.is_empty();
         Self::of(behind, is_complete)
     }
 
     pub(crate) fn of_partition(lag: &PartitionLag) -> Self {
-        lag.behind.map_or(Self::Unknown, Self::Exactly)
+        lag.lag_records.map_or(Self::Unknown, Self::Exactly)
     }
 
     /// Counts the records that were not copied and that the group has not read on the source either. The count is only
     /// a lower bound if retention deleted records that the group may not have read, or if the target has lost records.
     fn of_group(position: &FailoverPosition, lag: Option<&PartitionLag>) -> Self {
-        let Some((lag, behind)) = lag.and_then(|lag| Some((lag, lag.behind?))) else {
-            return Self::Unknown;
-        };
-        let unread = position.upstream.zip(lag.source);
-        let unread = unread.and_then(|(commit, (_, end))| u64::try_from(end.0.saturating_sub(commit.0)).ok());
+        let Some(lag) = lag else { return Self::Unknown };
+        let Some(behind) = lag.lag_records else { return Self::Unknown };
+        let commit_and_range = position.source_commit.zip(lag.source_range);
+        let unread = commit_and_range.and_then(|(commit, (_, end))| u64::try_from(end.0.saturating_sub(commit.0)).ok());
         let has_gap = |note: &PositionNote| matches!(note, PositionNote::BeforeStart | PositionNote::TargetReset);
-        let was_purged_unread = purged(lag) > 0 && unread.is_none_or(|unread| unread > behind);
+        let was_purged_unread = purged_offsets(lag) > 0 && unread.is_none_or(|unread| unread > behind);
         let is_complete = !was_purged_unread && !position.notes.iter().any(has_gap);
         Self::of(behind.min(unread.unwrap_or(behind)), is_complete)
     }
 }
 
 /// Returns the number of offsets that retention deleted on the source before they were copied.
-pub(crate) fn purged(lag: &PartitionLag) -> u64 {
-    lag.headroom.map_or(0, |headroom| headroom.min(0).unsigned_abs())
+pub(crate) fn purged_offsets(lag: &PartitionLag) -> u64 {
+    // The headroom is the copied offsets that retention has yet to reach. It is negative once retention has passed
+    // them.
+    lag.headroom_offsets.map_or(0, |headroom| headroom.min(0).unsigned_abs())
 }
 
 fn total_purged(status: &FlowStatus) -> u64 {
-    status.partitions.iter().map(purged).fold(0, u64::saturating_add)
+    status.partitions.iter().map(purged_offsets).fold(0, u64::saturating_add)
 }
 
 /// The sums of one flow.
@@ -211,33 +205,31 @@ pub(crate) struct FlowFigures {
     pub(crate) loss: FailoverLoss,
     /// The offsets that retention deleted before they were copied. `loss` leaves them out.
     pub(crate) purged: u64,
-    /// The loss of the worst partition.
     pub(crate) max_behind: u64,
     /// The indexes of the partitions that lose the most, worst first.
-    pub(crate) worst: Vec<usize>,
+    pub(crate) worst_partitions: Vec<usize>,
     pub(crate) topics: u64,
     /// The loss of each of the flow's positions, in their order.
-    pub(crate) groups: Vec<FailoverLoss>,
+    pub(crate) position_losses: Vec<FailoverLoss>,
 }
 
 impl FlowFigures {
     pub(crate) fn new(flow: &MirrorFlow) -> Self {
         let status = &flow.status;
         let lags = flow.status.partitions.iter();
-        let by_name = lags.clone().map(|lag| ((lag.topic.as_str(), lag.partition), lag));
-        let by_name: HashMap<_, _> = by_name.collect();
+        let by_name: HashMap<_, _> = lags.clone().map(|lag| ((lag.topic.as_str(), lag.partition), lag)).collect();
         let of_group = |position: &FailoverPosition| {
             FailoverLoss::of_group(position, by_name.get(&(position.topic.as_str(), position.partition)).copied())
         };
         let mut worst: Vec<_> = lags.clone().map(FailoverLoss::of_partition).enumerate().collect();
         worst.order_by_key(|(_, loss)| std::cmp::Reverse(loss.rank()));
         Self {
-            worst: worst.iter().take(MAX_WORST).map(|(index, _)| *index).collect(),
+            worst_partitions: worst.iter().take(MAX_WORST).map(|(index, _)| *index).collect(),
             loss: FailoverLoss::of_flow(status),
             purged: total_purged(status),
-            max_behind: lags.filter_map(|lag| lag.behind).max().unwrap_or(0),
-            topics: status.copied_topics() as u64,
-            groups: flow.positions.iter().map(of_group).collect(),
+            max_behind: lags.filter_map(|lag| lag.lag_records).max().unwrap_or(0),
+            topics: status.copied_topic_count() as u64,
+            position_losses: flow.positions.iter().map(of_group).collect(),
         }
     }
 }
@@ -282,7 +274,7 @@ impl MirrorFinding {
             flow: lint.flow.as_ref().map(ToString::to_string),
             place: lint.place.clone(),
             text: lint.text.clone(),
-            next: Some(lint.next.clone()),
+            next: Some(lint.next_step.clone()),
         }
     }
 
@@ -320,7 +312,7 @@ pub(crate) fn read_problems(facts: &MirrorFacts) -> Vec<MirrorFinding> {
             let place = format!("{alias} {}", finding.place);
             findings.push(MirrorFinding::warning("unreadable", &finding.text).at(place).with_next(next));
         }
-        for missing in cluster.missing() {
+        for missing in cluster.unread_internal_partitions() {
             findings.push(missing_partition(alias, cluster, &missing));
         }
     }
@@ -328,10 +320,10 @@ pub(crate) fn read_problems(facts: &MirrorFacts) -> Vec<MirrorFinding> {
 }
 
 /// Reports a partition that was not read, with the brokers that have a replica of it.
-fn missing_partition(alias: &str, cluster: &MirrorClusterFacts, missing: &MissingPartition) -> MirrorFinding {
+fn missing_partition(alias: &str, cluster: &MirrorClusterFacts, missing: &UnreadInternalPartition) -> MirrorFinding {
     let replica = |id: &i32| {
         let source = cluster.sources.iter().find(|source| source.node_id == Some(*id));
-        let topic = cluster.topic(&missing.topic);
+        let topic = cluster.topic_metadata(&missing.topic);
         let dir = topic.and_then(|topic| topic.directories.get(&missing.partition)?.get(id));
         let dir = dir.map_or_default(|dir| format!(", in the log dir whose meta.properties has directory.id={dir}"));
         let host = cluster.metadata.as_ref().and_then(|metadata| metadata.hosts.get(id));
@@ -355,13 +347,13 @@ fn missing_partition(alias: &str, cluster: &MirrorClusterFacts, missing: &Missin
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailoverRequest {
     pub flow: FlowName,
-    pub act: FailoverAction,
+    pub action: FailoverAction,
 }
 
 impl FailoverRequest {
     pub(crate) fn label(&self) -> String {
         let target = &self.flow.target;
-        match &self.act {
+        match &self.action {
             FailoverAction::Set(groups) if groups.is_empty() => {
                 format!("Set the offsets of all idle groups on {target}")
             }
@@ -371,7 +363,6 @@ impl FailoverRequest {
     }
 }
 
-/// A change to the offsets of consumer groups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FailoverAction {
     /// Sets the offsets of these groups, or of all idle groups if the list is empty.
@@ -380,7 +371,6 @@ pub enum FailoverAction {
     Restore,
 }
 
-/// A request for the checklist of a failover.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChecklistRequest {
     pub(crate) flow: FlowName,
@@ -395,7 +385,7 @@ pub(crate) enum OffsetFiles {
 }
 
 /// Returns what a flow does, to follow its name in a sentence.
-pub(crate) fn flow_state(state: FlowState) -> &'static str {
+pub(crate) fn flow_state_text(state: FlowState) -> &'static str {
     match state {
         FlowState::Active => "copies records",
         FlowState::HeartbeatOnly => "writes heartbeats but copies no records",
@@ -404,21 +394,22 @@ pub(crate) fn flow_state(state: FlowState) -> &'static str {
     }
 }
 
-/// Returns the version and how it is known. The `Display` text of [`VersionSource`] is a JSON value and not meant for people.
+/// Returns the version and how it is known. The `Display` text of [`VersionSource`] is meant for JSON, not for people.
 pub(crate) fn version_text(version: KafkaVersion, source: VersionSource) -> String {
     match source {
         VersionSource::Given => format!("{version} (as given)"),
-        VersionSource::Status => format!("{version} (reported by the connectors)"),
-        VersionSource::StatusWithout => "unknown: releases up to 4.0 report none. Pass --mm2-version.".to_owned(),
+        VersionSource::ConnectorStatus => format!("{version} (reported by the connectors)"),
+        VersionSource::StatusWithoutVersion => {
+            "unknown: releases up to 4.0 report none. Pass --mm2-version.".to_owned()
+        }
         VersionSource::Assumed => "unknown. Pass --mm2-version.".to_owned(),
     }
 }
 
-/// Returns one sentence with the state and the lag of a flow.
 pub(crate) fn flow_headline(flow: &Flow, status: &FlowStatus) -> String {
     let name = &flow.name;
     if flow.state != FlowState::Active {
-        return format!("{name} {}.", flow_state(flow.state));
+        return format!("{name} {}.", flow_state_text(flow.state));
     }
     let lag = match FailoverLoss::of_flow(status) {
         FailoverLoss::Exactly(0) => "has no lag".to_owned(),
@@ -433,24 +424,23 @@ pub(crate) fn flow_headline(flow: &Flow, status: &FlowStatus) -> String {
 
 /// Describes the trend and the rates of a lagging flow.
 pub(crate) fn rate_text(rate: &FlowRate) -> String {
-    let gap = rate.written_per_min.abs_diff(rate.copied_per_min);
+    let rate_gap = rate.written_per_min.abs_diff(rate.copied_per_min);
     let trend = match rate.trend() {
         LagTrend::Stalled => "Copying has stalled".to_owned(),
-        LagTrend::Growing => format!("The lag grows by {}/s", records(gap.div_ceil(60))),
+        LagTrend::Growing => format!("The lag grows by {}/s", records(rate_gap.div_ceil(60))),
         LagTrend::Steady => "The lag does not shrink".to_owned(),
         LagTrend::Shrinking => {
-            format!("The lag will be gone in about {}", duration(rate.lag.saturating_mul(60).div_ceil(gap.max(1))))
+            format!("The lag will be gone in about {}", duration(rate.lag.saturating_mul(60).div_ceil(rate_gap.max(1))))
         }
     };
     format!(
         "{trend}. In {}, producers write {}/s and the mirror copies {}/s.",
-        plural(rate.partitions, "lagging partition", "lagging partitions"),
+        plural(rate.partition_count, "lagging partition", "lagging partitions"),
         records(rate.written_per_min.div_ceil(60)),
         count(rate.copied_per_min.div_ceil(60))
     )
 }
 
-/// Returns one sentence with the records that a failover loses.
 pub(crate) fn failover_headline(flow: &Flow, status: &FlowStatus) -> String {
     let FlowName { source, target } = &flow.name;
     match FailoverLoss::of_flow(status) {
@@ -469,11 +459,12 @@ pub(crate) fn purged_text(flow: &Flow, status: &FlowStatus) -> Option<String> {
 
 /// Returns a sentence with the number of groups that have a resume offset in each of their partitions.
 pub(crate) fn groups_headline(positions: &[FailoverPosition]) -> String {
-    let groups = |is_wanted| groups_with(positions, is_wanted).len() as u64;
-    match (groups(|_| true), groups(|position| position.position.is_none())) {
+    let all = groups_matching(positions, |_| true).len() as u64;
+    let incomplete = groups_matching(positions, |position| position.resume_offset.is_none()).len() as u64;
+    match (all, incomplete) {
         (0, _) => "No committed offsets or checkpoints were found for this flow.".to_owned(),
-        (all, 0) => format!("All resume offsets are known for {}.", plural(all, "group", "groups")),
-        (all, incomplete) => {
+        (_, 0) => format!("All resume offsets are known for {}.", plural(all, "group", "groups")),
+        _ => {
             format!("Some resume offsets are missing for {} of {}.", count(incomplete), plural(all, "group", "groups"))
         }
     }
@@ -481,25 +472,25 @@ pub(crate) fn groups_headline(positions: &[FailoverPosition]) -> String {
 
 /// Returns when retention deletes the first record of a partition that is not copied. It is empty if that is unknown.
 pub(crate) fn retention_deadline(lag: &PartitionLag, now: Timestamp) -> String {
-    if purged(lag) > 0 {
-        return format!("{} already deleted", plural(purged(lag), "offset", "offsets"));
+    if purged_offsets(lag) > 0 {
+        return format!("{} already deleted", plural(purged_offsets(lag), "offset", "offsets"));
     }
-    let no_deadline = || match lag.behind {
+    let no_deadline = || match lag.lag_records {
         Some(0) => "all copied".to_owned(),
         _ => "no limit applies, or it was not read".to_owned(),
     };
-    lag.retention.first().map_or_else(no_deadline, |(at, by)| {
+    lag.retention_headroom.first_deletion().map_or_else(no_deadline, |(at, by)| {
         let when = span(now, at).map_or_else(|| "now".to_owned(), |left| format!("in {left}"));
-        let assumed = if lag.retention.is_assumed() { ", 7 days assumed" } else { "" };
+        let assumed = if lag.retention_headroom.is_assumed() { ", 7 days assumed" } else { "" };
         format!("{when} (by {}{assumed})", by.label())
     })
 }
 
 /// Explains how a translated offset was found, or why there is none.
 pub(crate) fn translation_reason(translation: &Translation) -> String {
-    match (translation.why, &translation.checkpoint) {
+    match (translation.reason, &translation.checkpoint) {
         (TranslationReason::Exact, _) => "An offset sync matches the commit exactly.".to_owned(),
-        (TranslationReason::BehindSync(pair), _) => format!(
+        (TranslationReason::AfterSync(pair), _) => format!(
             "Resumes right after the nearest earlier offset sync ({} → {}).",
             offset(pair.upstream),
             offset(pair.downstream)
@@ -512,15 +503,15 @@ pub(crate) fn translation_reason(translation: &Translation) -> String {
         (TranslationReason::TooOld, _) => "The commit is older than every remaining offset sync.".to_owned(),
         (TranslationReason::NoSync, _) => "The partition has no offset sync.".to_owned(),
         (TranslationReason::SyncsUnknown, _) => "The offset syncs topic was not read.".to_owned(),
-        (TranslationReason::NotEmitted, _) => "The flow writes no checkpoints.".to_owned(),
-        (TranslationReason::TakenOver, _) => {
+        (TranslationReason::CheckpointsDisabled, _) => "The flow writes no checkpoints.".to_owned(),
+        (TranslationReason::WrittenUntranslated, _) => {
             "The partition has no offset sync, so releases up to 3.2 copy the offset untranslated.".to_owned()
         }
     }
 }
 
 /// Returns the maximum number of records that a group reads twice.
-pub(crate) fn replayed(records: Option<u64>) -> String {
+pub(crate) fn replayed_text(records: Option<u64>) -> String {
     match records {
         Some(0) => "0".to_owned(),
         Some(records) => format!("≤ {}", count(records)),
@@ -547,9 +538,9 @@ pub(crate) fn last_activity(status: &FlowStatus, now: Timestamp) -> [(&'static s
         None => format!("{UNKNOWN} (none found in the topics that were read)"),
     };
     [
-        ("Last offset sync", last(status.last_sync)),
-        ("Last checkpoint", last(status.last_checkpoint)),
-        ("Last heartbeat", last(status.heartbeat)),
+        ("Last offset sync", last(status.last_sync_at)),
+        ("Last checkpoint", last(status.last_checkpoint_at)),
+        ("Last heartbeat", last(status.copied_heartbeat_at)),
     ]
 }
 
@@ -560,7 +551,7 @@ fn records(number: u64) -> String {
 /// Describes how far a partition is copied, and when retention deletes the rest.
 pub(crate) fn partition_text(lag: &PartitionLag, now: Timestamp) -> String {
     let remote = lag.remote_topic.as_ref().map(|topic| format!("The copy is {topic}-{}.", lag.partition));
-    let progress = match (lag.behind, lag.behind_at_most) {
+    let progress = match (lag.lag_records, lag.max_lag_records) {
         (Some(0), Some(max @ 1..)) => {
             format!(
                 "The log ends show that everything is copied. The offset syncs do not confirm the last {}.",
@@ -569,37 +560,34 @@ pub(crate) fn partition_text(lag: &PartitionLag, now: Timestamp) -> String {
         }
         (Some(0), _) => "Everything on the source is copied.".to_owned(),
         (Some(behind), _) => {
-            let written = lag.newest_written.filter(|at| at.0 >= 0);
-            let newest = written.map(|at| format!(" (the newest was written {})", age(at, now)));
-            let records = plural(behind, "record is", "records are");
-            format!("{records} not copied{}.", newest.unwrap_or_default())
+            let written = lag.newest_source_timestamp.filter(|at| at.0 >= 0);
+            let newest = written.map_or_default(|at| format!(" (the newest was written {})", age(at, now)));
+            format!("{} not copied{newest}.", plural(behind, "record is", "records are"))
         }
         (None, _) => "The number of records that are not copied is unknown.".to_owned(),
     };
-    let purged = Some(purged(lag)).filter(|offsets| *offsets > 0).map(|offsets| {
-        let offsets = plural(offsets, "offset", "offsets");
-        format!("Retention deleted {offsets} before they were copied.")
-    });
-    let deadline = lag.retention.first().map(|(at, by)| {
+    let deleted = purged_offsets(lag);
+    let deleted = (deleted > 0)
+        .then(|| format!("Retention deleted {} before they were copied.", plural(deleted, "offset", "offsets")));
+    let deadline = lag.retention_headroom.first_deletion().map(|(at, by)| {
         let when = span(now, at).map_or_else(|| "now".to_owned(), |left| format!("in {left} at the earliest"));
-        let assumed = if lag.retention.is_assumed() { " (assuming Kafka's default of 7 days)" } else { "" };
+        let assumed = if lag.retention_headroom.is_assumed() { " (assuming Kafka's default of 7 days)" } else { "" };
         format!("Retention by {} may delete uncopied records {when}{assumed}.", by.label())
     });
-    let space = lag.retention.bytes.map(|left| {
+    let space = lag.retention_headroom.bytes_left.map(|left| {
         let left = bytes(u64::try_from(left).unwrap_or(0));
         format!("{left} more fit within retention.bytes.")
     });
-    let parts = [Some(progress), purged, deadline, space, remote];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    [Some(progress), deleted, deadline, space, remote].into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
 /// Describes where a group resumes, and what that offset is based on.
 pub(crate) fn position_text(failover: &FailoverPosition) -> String {
     let remote = format!("{}-{}", failover.remote_topic, failover.partition);
-    let Some(resume) = failover.position else {
+    let Some(resume) = failover.resume_offset else {
         return format!("No offset in {remote} is known for this group. Reset it by time instead.");
     };
-    let basis = match failover.source {
+    let basis = match failover.resume_offset_source {
         Some(PositionSource::TargetCommit) => " (its commit on the target)",
         Some(PositionSource::Checkpoint) => " (from a checkpoint)",
         Some(PositionSource::Translation) => " (translated with MirrorMaker 2's offset syncs)",

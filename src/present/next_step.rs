@@ -1,7 +1,5 @@
-//! Words the *next step*: the one thing that krescue asks the operator to do now. `route` chooses it, or it belongs to
-//! a *diagnosis*, which is a problem of a running broker. A front end adds only a command or a key.
-//!
-//! A step is about this broker's files, configuration and process, about a volume, or about other brokers and clients.
+//! The text of the *next step*: the one thing that krescue asks the operator to do now. `route` chooses it, or it
+//! belongs to a *diagnosis*, which is a problem of a running broker. A front end adds only a command or a key.
 
 use std::path::Path;
 
@@ -13,10 +11,10 @@ use crate::format::quantity::short_list;
 use crate::plan::budget::MIN_ROOT_RESERVE;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::cleanup::list::{self, files_text, unrecognized_text};
-use crate::present::cleanup::{producers, size};
+use crate::present::cleanup::{producers_text, typeable_size};
 use crate::present::controller;
-use crate::present::groups::members_text;
-use crate::present::leaders::{self, brokers, names, unanswered_text};
+use crate::present::groups::stop_consumers_text;
+use crate::present::leaders::{brokers_text, name_list, unanswered_text};
 use crate::present::partition_text::names_text;
 use crate::present::replicas::{self, HIDDEN_TOPICS_REMEDY};
 use crate::present::startup::last_stop::remedy_then_start;
@@ -44,53 +42,54 @@ pub(crate) struct NextFields {
 }
 
 impl NextStep {
-    /// Returns the step in full sentences.
     #[expect(clippy::too_many_lines, reason = "one arm for each step")]
     pub(crate) fn text(&self) -> Option<String> {
         let options = &self.options;
         let node = if self.is_for_controller { "controller" } else { "broker" };
         let preflight = CommandLine::preflight().with(options);
-        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(options));
-        let list = |dir: &Path, amount: &u64| CommandLine::cleanup().free(size(*amount)).on(dir).with(options);
+        let advise = |what: &str, command: CommandLine| format!("{what}: {}", command.with(options));
+        // This command lists the ways to free `amount` bytes.
+        let list_ways =
+            |dir: &Path, amount: &u64| CommandLine::cleanup().free(typeable_size(*amount)).on(dir).with(options);
         let wait = |why: String| format!("Wait. {why} Then check again: {}", CommandLine::status().with(options));
         let wait_in_sync =
             |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
         Some(match &self.kind {
             // These need no text: there is nothing to do, or the list of problems or unfinished work already says what.
-            StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
+            StepKind::Nothing | StepKind::Healthy { .. } | StepKind::RestoreOrKeepSetting | StepKind::ReviewDamage => {
                 return None;
             }
             StepKind::Plan(command) => sentence(&command.action),
             StepKind::Start(None) => format!("Start the {node}."),
             StepKind::Start(Some(command)) => format!("Start the {node}: {command}"),
-            StepKind::Attend(task) => capitalized(&startup_task(*task)),
-            StepKind::SeeReplicas(task) => capitalized(&replica_task(task)),
+            StepKind::HandleStartup(task) => capitalized(&startup_task_text(*task)),
+            StepKind::HandleReplicas(task) => capitalized(&replica_task_text(task)),
             StepKind::EndCrashLoop(command) => {
-                format!("A restart is coming. {}", capitalized(&stop_now(command.as_deref(), None)))
+                format!("A restart is coming. {}", capitalized(&stop_now_text(command.as_deref(), None)))
             }
-            StepKind::StopNow { command, pid } => capitalized(&stop_now(command.as_deref(), *pid)),
+            StepKind::StopNow { command, pid } => capitalized(&stop_now_text(command.as_deref(), *pid)),
             StepKind::RecoverOffline(stop) => {
                 let stop = stop.as_ref().map_or(" and whatever restarts it".to_owned(), |stop| format!(" ({stop})"));
-                run(&format!("Stop the broker{stop}, then recover it offline"), CommandLine::recover().build())
+                advise(&format!("Stop the broker{stop}, then recover it offline"), CommandLine::recover().build())
             }
-            StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
-            StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
+            StepKind::FollowStartup => advise("Wait, and follow the startup", CommandLine::watch().build()),
+            StepKind::FindWhyUnknown => advise("See why, and what to do about it", CommandLine::replicas().build()),
             StepKind::LogIn(command) => {
                 let command = CommandLine::from(*command).with(&options.clone().broker_login());
                 format!("{}: {command}", capitalized(PURPOSE))
             }
-            StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
+            StepKind::ReviewStartupLosses => advise("Follow the startup", CommandLine::watch().build()),
             StepKind::RepairDisk { .. } => {
-                run("Repair or replace the disk. See the cause", CommandLine::volumes().build())
+                advise("Repair or replace the disk. See the cause", CommandLine::volumes().build())
             }
-            StepKind::FreeSpace { .. } => run("See what fills it", CommandLine::volumes().build()),
+            StepKind::FreeSpace { .. } => advise("See what fills it", CommandLine::volumes().build()),
             StepKind::CheckAgain { .. } => format!("Check again: {preflight}"),
 
             // This broker's files or configuration.
             StepKind::FixProblem(problem) => fix_text(problem),
             StepKind::FollowAdvice(problem) => problem.finding.next.clone(),
-            StepKind::CureDiagnosis { advice } => advice.clone(),
-            StepKind::RemoveRefusal { cause, hints } | StepKind::NameVersion { cause, hints } => {
+            StepKind::FollowDiagnosis { advice } => advice.clone(),
+            StepKind::RemoveErrorCause { cause, hints } | StepKind::SpecifyKafkaVersion { cause, hints } => {
                 let mut sentences = vec![sentence(cause)];
                 // The last hint may end with a command, which a period would change.
                 if let Some((last, others)) = hints.split_last() {
@@ -98,9 +97,11 @@ impl NextStep {
                 }
                 sentences.join(" ")
             }
-            StepKind::CureThenStart { failure, start } => remedy_then_start(failure, start.as_deref()),
-            StepKind::CureThenCheck(failure) => format!("{} Then check the batches: {preflight}", failure.finding.next),
-            StepKind::FindRepair => format!("Find the repair that loses the least: {preflight}"),
+            StepKind::FixFailureThenStart { failure, start } => remedy_then_start(failure, start.as_deref()),
+            StepKind::FixFailureThenCheck(failure) => {
+                format!("{} Then check the batches: {preflight}", failure.finding.next)
+            }
+            StepKind::ScanForRepair => format!("Find the repair that loses the least: {preflight}"),
             StepKind::CheckBatches => format!("Check the batches before you start the {node}: {preflight}"),
             StepKind::VerifyTransactionIndexes(command) => {
                 format!("Find all missing transaction indexes, and have them rebuilt: {command}")
@@ -133,15 +134,15 @@ impl NextStep {
                 "Enlarge the volume to {}. {} Or choose what to free: {}",
                 bytes(*size),
                 list::cleaner_obstacle_text(obstacle),
-                list(dir, amount)
+                list_ways(dir, amount)
             ),
             StepKind::EnlargeVolume { dir, size, amount, cleaner: None } => {
-                format!("Enlarge the volume to {}, or choose what to free: {}", bytes(*size), list(dir, amount))
+                format!("Enlarge the volume to {}, or choose what to free: {}", bytes(*size), list_ways(dir, amount))
             }
             StepKind::EnlargeForStart { dir, missing, reserved, obstacle } => {
                 enlarge_text(dir, *missing, *reserved, obstacle)
             }
-            StepKind::ReleaseSpace { dir, missing, held } => {
+            StepKind::ReleaseHeldSpace { dir, missing, held } => {
                 let missing = bytes(*missing);
                 format!("Release space on the volume of {}, or enlarge it by {missing}. {held}", dir.display())
             }
@@ -164,7 +165,7 @@ impl NextStep {
                 format!("{title} krescue cannot plan that yet. This shows why: {command}")
             }
             StepKind::StopWriter { path, dir, amount } => {
-                format!("Stop what writes to {}, or choose what to free: {}", path.display(), list(dir, amount))
+                format!("Stop what writes to {}, or choose what to free: {}", path.display(), list_ways(dir, amount))
             }
             StepKind::StopProducers { topic, then } => {
                 let then = match &then.kind {
@@ -172,12 +173,12 @@ impl NextStep {
                     StepKind::Start(None) => "Then start the broker.".to_owned(),
                     _ => then.clone().with_options(options.clone()).text().unwrap_or_default(),
                 };
-                format!("Stop {} first. {then}", producers(topic.as_deref()))
+                format!("Stop {} first. {then}", producers_text(topic.as_deref()))
             }
             StepKind::PauseProducers { topic, dir } => format!(
                 "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough. \
                  They can write again once the space is free.",
-                producers(Some(topic)),
+                producers_text(Some(topic)),
                 dir.display()
             ),
             StepKind::KeepQuota { topics, dir } => format!(
@@ -187,13 +188,13 @@ impl NextStep {
                 dir.display()
             ),
             StepKind::Restart { dir, stop, cause } => restart_text(dir, stop.as_deref(), *cause, options),
-            StepKind::AskOwner { files, now, list } => unrecognized_text(files, *now, &list.to_string()),
+            StepKind::AskAboutUnknownFiles { files, now, list } => unrecognized_text(files, *now, &list.to_string()),
             StepKind::AskAboutFileInUse { file, dir, amount } => format!(
                 "Ask the owner of {} ({}) whether it is still needed. A program may be using it, so krescue does not \
                  delete it. Stop that program and delete the file, or choose what to free: {}",
                 file.path.display(),
                 bytes(file.bytes),
-                list(dir, amount)
+                list_ways(dir, amount)
             ),
             StepKind::DeleteOtherFiles { files, bytes: spared, now, cleanup } => format!(
                 "Free {} without deleting a record: move or delete files that are not Kafka's, beginning with {}. Press F \
@@ -201,11 +202,11 @@ impl NextStep {
                 bytes(*spared),
                 files_text(files, *now)
             ),
-            StepKind::DeleteIfUnneeded { action, dir, amount, command } => format!(
+            StepKind::DeleteBackupIfUnneeded { action, dir, amount, command } => format!(
                 "If it is no longer needed, {action}. `{}` lists other ways. To delete it, run: {command}",
-                list(dir, amount)
+                list_ways(dir, amount)
             ),
-            StepKind::NameTopic { topic, action, arguments } => format!(
+            StepKind::AskAboutTopic { topic, action, arguments } => format!(
                 "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",
                 CommandLine::text_of(arguments)
             ),
@@ -231,7 +232,7 @@ impl NextStep {
             )),
             StepKind::AwaitRoll { topic, dir, amount } => wait(format!(
                 "Kafka rolls the active segments of {topic} when records arrive. If none do, `{}` lists other ways.",
-                list(dir, amount)
+                list_ways(dir, amount)
             )),
             StepKind::AwaitCatchUp { dir } => wait(format!(
                 "The replicas in {} are catching up. krescue can size a retention for them once they are in sync.",
@@ -241,24 +242,24 @@ impl NextStep {
                 "The writes to {} have only just risen, and the volume has room if that is a burst.",
                 dir.display()
             )),
-            StepKind::AwaitLeaders { partition, cleanup } => format!(
+            StepKind::AwaitLeaderDeletion { partition, cleanup } => format!(
                 "Wait for Kafka's next retention check (every 5 minutes by default), then check again. Until then, the \
                  space for the catch-up includes records of {partition} that its leader has deleted. If you cannot wait, \
                  this plan can delete valid records: {cleanup}"
             ),
             StepKind::PreviewBalance => {
-                run("The log dirs are uneven. Preview the moves that even them out", CommandLine::balance().build())
+                advise("The log dirs are uneven. Preview the moves that even them out", CommandLine::balance().build())
             }
             StepKind::PreviewStaleFiles => {
-                run("Preview which stale files can be deleted", CommandLine::cleanup().stale_files().build())
+                advise("Preview which stale files can be deleted", CommandLine::cleanup().stale_files().build())
             }
 
             // Other brokers or clients.
-            StepKind::StartOthers { brokers, partitions, give_up } => format!(
+            StepKind::StartOtherBrokers { brokers, partitions, give_up } => format!(
                 "Start {} first, then check again: they may have the records that {} would lose. If they wait for this \
                  broker too, compare all hosts with {}. If they are gone for good or have no more, run: {give_up}",
-                leaders::brokers(brokers.iter().copied()),
-                names(partitions),
+                brokers_text(brokers.iter().copied()),
+                name_list(partitions),
                 CommandLine::status().merge(Placeholder::Omitted)
             ),
             StepKind::StartVoters => format!(
@@ -272,12 +273,12 @@ impl NextStep {
                 "Wait until broker {} leads {} without this broker in the ISR, then check again: it has records that this \
                  replica would lose. To give them up, run: {give_up}",
                 brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "),
-                names(partitions)
+                name_list(partitions)
             ),
-            StepKind::BringBack { brokers: away, elect } => format!(
+            StepKind::BringBackReplicas { brokers: away, elect } => format!(
                 "Bring {} back, and run {} there first. That may keep records that the running replicas lack. To elect \
                  the best running replica instead, run: {elect}",
-                brokers(away.iter().copied()),
+                brokers_text(away.iter().copied()),
                 CommandLine::preflight()
             ),
             StepKind::DelayElection { unanswered } => {
@@ -287,16 +288,16 @@ impl NextStep {
                 let host = if *is_here { "this host".to_owned() } else { format!("the host of broker {leader}") };
                 format!("On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`.")
             }
-            StepKind::CureReplica { partition, broker, remedy, may_be_gone: true } => format!(
+            StepKind::FixReplica { partition, broker, remedy, may_be_gone: true } => format!(
                 "{partition} on broker {broker}: {remedy} If that broker is gone for good, or has a new id, move its \
                  replicas with kafka-reassign-partitions.sh."
             ),
-            StepKind::CureReplica { partition, broker, remedy, .. } => {
+            StepKind::FixReplica { partition, broker, remedy, .. } => {
                 format!("{partition} on broker {broker}: {remedy}")
             }
             StepKind::CheckStoppedBroker => format!("Check this host's broker before you start it: {preflight}"),
             StepKind::CheckSilentBroker { is_here: true, .. } => {
-                run("Check this host's broker", CommandLine::status().build())
+                advise("Check this host's broker", CommandLine::status().build())
             }
             StepKind::CheckSilentBroker { id, .. } => {
                 format!("Run {} on the host of broker {id}.", CommandLine::status())
@@ -319,7 +320,9 @@ impl NextStep {
             StepKind::RestoreSetting { setting, when, restore } => {
                 let when = match when {
                     RestoreCondition::VolumesHaveSpace => "Restore it once every volume is known to have free space",
-                    RestoreCondition::ProducersAreTamed => "Restore it once the producers cannot fill a volume again",
+                    RestoreCondition::ProducersCannotRefill => {
+                        "Restore it once the producers cannot fill a volume again"
+                    }
                     RestoreCondition::SegmentsAreDeleted => "Restore it once Kafka has deleted the segments",
                     RestoreCondition::PlanWasRead => {
                         "Its restore may delete records or be refused, so read that plan first"
@@ -327,23 +330,24 @@ impl NextStep {
                 };
                 format!("A temporary change is in effect: {setting}. With --keep it stays for good. {when}: {restore}")
             }
-            StepKind::SettleLater { keeps: true, command } => format!("{KEEP_LIMIT} {command}"),
-            StepKind::SettleLater { keeps: false, command } => format!("{RESTORE_LATER} {command}"),
+            StepKind::KeepOrRestoreLater { keeps: true, command } => format!("{KEEP_LIMIT} {command}"),
+            StepKind::KeepOrRestoreLater { keeps: false, command } => format!("{RESTORE_LATER} {command}"),
             StepKind::CheckClients { reasons, commands } => {
                 let commands: Vec<String> = commands.iter().map(ToString::to_string).collect();
                 format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "))
             }
-            StepKind::SaveTransaction { partition, advice } => format!("A transaction hangs in {partition}. {advice}"),
+            StepKind::ResolveTransaction { partition, advice } => {
+                format!("A transaction hangs in {partition}. {advice}")
+            }
             StepKind::ResetGroups { busy, reset } => {
-                let first = members_text(&busy.iter().map(String::as_str).collect());
-                let first =
-                    first.unwrap_or_else(|| "Some groups have committed an offset that was truncated.".to_owned());
-                format!("{first} Plan the reset: {reset}")
+                let members = stop_consumers_text(&busy.iter().map(String::as_str).collect());
+                let intro = members.as_deref().unwrap_or("Some groups have committed an offset that was truncated.");
+                format!("{intro} Plan the reset: {reset}")
             }
             StepKind::ResetGroupsLater(reset) => {
                 format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {reset}")
             }
-            StepKind::StartWithoutConsumers { consumers, start } => start_without(consumers, start.as_deref()),
+            StepKind::StartWithoutConsumers { consumers, start } => start_without_text(consumers, start.as_deref()),
             StepKind::ResetAfterStart(consumers) => {
                 format!("Reset the commits beyond the cut. Keep {} stopped until then.", consumers_text(consumers))
             }
@@ -355,10 +359,10 @@ impl NextStep {
         match &self.kind {
             StepKind::Plan(command) => Some(command.action.clone()),
             // A script gets no command for this step. In the dashboard, the operator confirms its plan.
-            StepKind::NameTopic { topic, .. } => {
+            StepKind::AskAboutTopic { topic, .. } => {
                 Some(format!("delete the oldest records of {topic}, if that topic is not compacted"))
             }
-            StepKind::NameVersion { .. } => Some("enter the broker's Kafka version".to_owned()),
+            StepKind::SpecifyKafkaVersion { .. } => Some("enter the broker's Kafka version".to_owned()),
             _ => None,
         }
     }
@@ -377,8 +381,8 @@ impl NextStep {
     }
 }
 
-/// Words the step that stops the broker. `command` is that of its service.
-pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
+/// Returns the step that stops the broker, in lower case. `command` stops its service.
+pub(crate) fn stop_now_text(command: Option<&str>, pid: Option<u32>) -> String {
     match (command, pid) {
         (Some(command), _) => format!("stop the broker now: {command}"),
         // After SIGTERM, Kafka can go on recovering for seconds.
@@ -387,11 +391,11 @@ pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
     }
 }
 
-/// Returns the action of a recovery that spares Kafka `saved` bytes, which the scan has read at `bytes_per_second`.
-pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> String {
+/// Names a recovery that saves Kafka from reading `saved_bytes`. `bytes_per_second` is the read rate of krescue's scan.
+pub(crate) fn faster_recovery_text(saved_bytes: u64, bytes_per_second: Option<u64>) -> String {
     let saving = match bytes_per_second {
-        Some(rate @ 1..) => format!("about {} of startup", duration(saved.div_ceil(rate))),
-        _ => format!("Kafka from reading {}", bytes(saved)),
+        Some(rate @ 1..) => format!("about {} of startup", duration(saved_bytes.div_ceil(rate))),
+        _ => format!("Kafka from reading {}", bytes(saved_bytes)),
     };
     format!("recover the broker, which saves {saving}")
 }
@@ -409,7 +413,7 @@ fn fix_text(problem: &Problem) -> String {
 }
 
 /// Returns a task as it follows `Next:`.
-pub(crate) fn startup_task(task: StartupTask) -> String {
+pub(crate) fn startup_task_text(task: StartupTask) -> String {
     match task {
         StartupTask::CheckDisks => "check the disks (dmesg, iostat -x 1) and the broker's GC log.".to_owned(),
         StartupTask::CheckControllers => {
@@ -424,6 +428,7 @@ pub(crate) fn startup_task(task: StartupTask) -> String {
     }
 }
 
+/// Asks for `missing` more bytes. It also suggests the bytes that are `reserved` for root, if they would be enough.
 fn enlarge_text(dir: &Path, missing: u64, reserved: u64, obstacle: &CleanupObstacle) -> String {
     let release = if reserved >= missing.max(MIN_ROOT_RESERVE) {
         format!(", or release the {} that it reserves for root (on ext4: tune2fs -m 0 DEVICE)", bytes(reserved))
@@ -450,7 +455,7 @@ fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &G
     let dir = dir.display();
     let offline = format!("only a restart brings {dir} back online.");
     let why = match cause {
-        RestartCause::HasRoom => offline,
+        RestartCause::DirIsOffline => offline,
         RestartCause::FilesAreOpen => format!("{offline} The broker still has files of it open."),
         RestartCause::NeedsMoves => {
             format!("{offline} It is full, and krescue can move its partitions to another volume only then.")
@@ -463,30 +468,30 @@ fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &G
     format!("Stop the broker{stop}: {why} Then run {}", CommandLine::preflight().with(options))
 }
 
-fn start_without(consumers: &Consumers, command: Option<&str>) -> String {
+fn start_without_text(consumers: &Consumers, command: Option<&str>) -> String {
     let end = command.map_or_else(|| ".".to_owned(), |command| format!(": {command}"));
     let consumers = consumers_text(consumers);
     format!("Keep {consumers} stopped until their commits are reset, or they skip records. Start the broker{end}")
 }
 
 pub(crate) fn consumers_text(consumers: &Consumers) -> String {
-    const MAX_NAMED: usize = 3;
+    const MAX_NAMES: usize = 3;
     match consumers {
         Consumers::OfGroups(groups) => {
             let noun = if groups.len() == 1 { "group" } else { "groups" };
-            format!("the consumers of {noun} {}", short_list(groups, MAX_NAMED))
+            format!("the consumers of {noun} {}", short_list(groups, MAX_NAMES))
         }
-        Consumers::OfPartitions(partitions) => format!("the consumers of {}", short_list(partitions, MAX_NAMED)),
+        Consumers::OfPartitions(partitions) => format!("the consumers of {}", short_list(partitions, MAX_NAMES)),
     }
 }
 
 /// Returns what to do about the replicas, as it follows `Next:`.
-pub(crate) fn replica_task(task: &ReplicaTask) -> String {
+pub(crate) fn replica_task_text(task: &ReplicaTask) -> String {
     let what = match task {
         ReplicaTask::CheckNetwork => "read Kafka's server.log, and check the broker's network.".to_owned(),
         ReplicaTask::BringBack => "bring back the replicas that are down or behind.".to_owned(),
-        ReplicaTask::Unstick(Some(cause)) => replicas::remedy(cause).to_owned(),
-        ReplicaTask::Unstick(None) => "select a replica to see its cause.".to_owned(),
+        ReplicaTask::FixStuckFollower(Some(cause)) => replicas::lag_remedy(cause).to_owned(),
+        ReplicaTask::FixStuckFollower(None) => "select a replica to see its cause.".to_owned(),
         // Waiting is a step only once the lag is measured to shrink.
         ReplicaTask::WatchLag { is_shrinking: true, .. } => "wait until the replicas are in sync.".to_owned(),
         ReplicaTask::WatchLag { is_shrinking: false, .. } => "check that the lag shrinks.".to_owned(),
@@ -500,8 +505,8 @@ pub(crate) fn replica_task(task: &ReplicaTask) -> String {
     what + replica_warning(task)
 }
 
-/// Returns why to open the pane of the replicas, as it follows the key.
-pub(crate) fn replica_purpose(task: &ReplicaTask) -> String {
+/// Ends the dashboard's sentence "Press KEY ...", which opens the pane of the replicas.
+pub(crate) fn replica_key_text(task: &ReplicaTask) -> String {
     let purpose = match task {
         ReplicaTask::WatchLag { .. } => "to watch the lag.".to_owned(),
         ReplicaTask::HelpPeer { peer, .. } => format!("to see broker {peer}."),

@@ -10,7 +10,7 @@ pub(crate) const MAX_NAMES: usize = 3;
 const MAX_LIST_BYTES: usize = 120;
 
 /// Returns how many of `names` a short list has room for, up to `max`.
-pub(crate) fn fitting_names(names: &[impl AsRef<str>], max: usize) -> usize {
+pub(crate) fn fitting_name_count(names: &[impl AsRef<str>], max: usize) -> usize {
     let mut bytes = 0;
     let fitting = names.iter().take(max).take_while(|name| {
         bytes += name.as_ref().len();
@@ -23,7 +23,7 @@ pub(crate) fn fitting_names(names: &[impl AsRef<str>], max: usize) -> usize {
 pub(crate) fn names_text(names: &[&str]) -> String {
     match names {
         [one] => (*one).to_owned(),
-        [first @ .., last] if names.len() == fitting_names(names, MAX_NAMES) => {
+        [first @ .., last] if names.len() == fitting_name_count(names, MAX_NAMES) => {
             format!("{} and {last}", first.join(", "))
         }
         _ => partition_count(names.len()),
@@ -34,8 +34,8 @@ pub(crate) fn partition_count(count: usize) -> String {
     text::plural(count as u64, "partition", "partitions")
 }
 
-/// Returns the repair that was chosen for a partition.
-pub(crate) fn decision(log: &PartitionPlan) -> Option<OnLoss> {
+/// Returns the chosen repair. `Ask` means that Kafka would delete valid records, and is `accepted` once decided.
+pub(crate) fn chosen_repair(log: &PartitionPlan) -> Option<OnLoss> {
     match &log.verdict {
         Verdict::Ask(ask) if ask.accepted => Some(ask.decided),
         Verdict::Salvage(_) => Some(OnLoss::Salvage),

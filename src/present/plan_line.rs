@@ -1,6 +1,5 @@
 //! A labelled line in the description of a plan, such as `Deletes  No record.`, for the command line and the dashboard.
 
-/// The severity of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tone {
     Plain,
@@ -24,10 +23,10 @@ pub(crate) fn line(label: &'static str, tone: Tone, text: impl Into<String>) -> 
 }
 
 /// Joins the first few sentences, and says how many more the details have.
-pub(crate) fn first_few(sentences: &[String], count: usize) -> String {
-    let shown = sentences.get(..count).unwrap_or(sentences).join(" ");
+pub(crate) fn first_sentences(sentences: &[String], count: usize) -> String {
+    let joined = sentences.get(..count).unwrap_or(sentences).join(" ");
     match sentences.len().saturating_sub(count) {
-        0 => shown,
-        more => format!("{shown} The details list {more} more."),
+        0 => joined,
+        more => format!("{joined} The details list {more} more."),
     }
 }

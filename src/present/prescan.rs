@@ -1,8 +1,6 @@
 //! The text about the cost of a recovery after a crash: what it would read, and how long that would take. `krescue
 //! prescan` checks a running broker's new batches in repeated *passes*, and keeps the result as a *saved scan*, so that
 //! a recovery can skip them. A recovery also reads less if only the process has crashed, and not the host.
-//!
-//! Scripts rely on the field names of the report of a pass.
 
 use std::path::PathBuf;
 
@@ -58,20 +56,20 @@ pub(crate) struct PassProblem {
 }
 
 /// Says how much was read, if krescue skipped batches because it could prove that only the process had crashed.
-pub(crate) fn crash_reads_text(used: &SavedScanUse) -> Option<String> {
-    let reads = used.process_crash.as_ref().filter(|reads| reads.unchecked_bytes > 0)?;
-    let spared = reads.unchecked_bytes + used.skipped_bytes.map_or(0, std::num::NonZeroU64::get);
-    let read = reads.unflushed_bytes.saturating_sub(spared);
+pub(crate) fn crash_reads_text(scan_use: &SavedScanUse) -> Option<String> {
+    let reads = scan_use.process_crash.as_ref().filter(|reads| reads.unchecked_bytes > 0)?;
+    let skipped = reads.unchecked_bytes + scan_use.skipped_bytes.map_or(0, std::num::NonZeroU64::get);
+    let read = reads.unflushed_bytes.saturating_sub(skipped);
     Some(format!("Read {} of {}, because only the process crashed.", bytes(read), bytes(reads.unflushed_bytes)))
 }
 
-/// Says how much a recovery did not read, if anything. `full_scan` ends the sentence "For a full scan, ...".
-pub(crate) fn skipped_text(used: &SavedScanUse, full_scan: &str) -> Option<String> {
-    let after_crash = crash_reads_text(used).map(|text| text + " The rest can be checked after the start.");
+/// Says how much a recovery did not read, if anything. `full_scan_advice` follows "For a full scan,".
+pub(crate) fn skipped_text(scan_use: &SavedScanUse, full_scan_advice: &str) -> Option<String> {
+    let after_crash = crash_reads_text(scan_use).map(|text| text + " The rest can be checked after the start.");
     let by_prescan =
-        used.skipped_bytes.map(|skipped| format!("Skipped {} that prescan had checked.", bytes(skipped.get())));
+        scan_use.skipped_bytes.map(|skipped| format!("Skipped {} that prescan had checked.", bytes(skipped.get())));
     let skipped = after_crash.into_iter().chain(by_prescan).reduce(|all, next| all + " " + &next)?;
-    Some(format!("{skipped} For a full scan, {full_scan}"))
+    Some(format!("{skipped} For a full scan, {full_scan_advice}"))
 }
 
 fn full_read_cause(reason: FullReadReason) -> &'static str {
@@ -90,8 +88,8 @@ fn full_read_cause(reason: FullReadReason) -> &'static str {
 }
 
 /// Says what was read in spite of `prescan` or of a process crash, with a sentence for each reason.
-pub(crate) fn unused_text(used: &SavedScanUse) -> Option<String> {
-    let sentences = used.unused_scans.iter().map(|unused| {
+pub(crate) fn full_reads_text(scan_use: &SavedScanUse) -> Option<String> {
+    let sentences = scan_use.unused_scans.iter().map(|unused| {
         let cause = match unused.reason {
             UnusedReason::Requested => "a full read was requested",
             UnusedReason::ReadOnly => "this run may not write to its state dir",
@@ -112,7 +110,7 @@ pub(crate) fn unused_text(used: &SavedScanUse) -> Option<String> {
             counted(unused.segments, "segment")
         )
     });
-    let full_reads = used.process_crash.iter().flat_map(|reads| &reads.full_reads).map(|reads| {
+    let full_reads = scan_use.process_crash.iter().flat_map(|reads| &reads.full_reads).map(|reads| {
         let segments = counted(reads.segments, "segment");
         format!("Read all {} of {segments}, because {}.", bytes(reads.bytes), full_read_cause(reads.reason))
     });
@@ -135,7 +133,7 @@ impl RecoveryCost {
 /// What a recovery must still read despite a saved scan, and when `prescan` last updated that scan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SavedScanCost {
-    pub(crate) rest: RecoveryCost,
+    pub(crate) remaining: RecoveryCost,
     pub(crate) last_pass: Timestamp,
 }
 
@@ -145,24 +143,23 @@ impl SavedScanCost {
     }
 }
 
-/// The cost of a crash for one log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CrashCost {
     pub(crate) dir: PathBuf,
     pub(crate) kafka_alone: RecoveryCost,
     /// `None` if the log dir has no saved scan that this user's recovery would use.
-    pub(crate) saved: Option<SavedScanCost>,
+    pub(crate) saved_scan: Option<SavedScanCost>,
 }
 
 impl CrashCost {
     pub(crate) fn unscanned_bytes(&self) -> u64 {
-        self.saved.map_or(self.kafka_alone, |scan| scan.rest).bytes
+        self.saved_scan.map_or(self.kafka_alone, |scan| scan.remaining).bytes
     }
 }
 
 /// Says how to shorten the recovery, unless `prescan` is running.
 pub(crate) fn faster_recovery_hint(costs: &[CrashCost], now: Timestamp) -> Option<String> {
-    let mut scans = costs.iter().filter_map(|cost| cost.saved);
+    let mut scans = costs.iter().filter_map(|cost| cost.saved_scan);
     scans
         .all(|scan| scan.age_seconds(now) > STALE_SECONDS)
         .then(|| format!("To recover sooner, run {} or lower segment.bytes.", CommandLine::prescan()))

@@ -30,10 +30,9 @@ use crate::present::text::{self, count, plural, sentence};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
-/// The version of the file format. Version 1 differs only in having no facts about a cluster.
-const LAYOUT: u32 = 2;
-/// The oldest version that can be read.
-const OLDEST: u32 = 1;
+/// Version 1 differs only in having no facts about a cluster.
+const FORMAT_VERSION: u32 = 2;
+const OLDEST_VERSION: u32 = 1;
 
 /// The first line of a recording.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,17 +47,18 @@ pub struct Header {
 impl Header {
     /// Returns the first line of a recording of `host`.
     pub fn new(host: &str, at: Timestamp) -> Self {
-        Self { recording: LAYOUT, krescue: env!("CARGO_PKG_VERSION").to_owned(), host: host.to_owned(), at }
+        Self { recording: FORMAT_VERSION, krescue: env!("CARGO_PKG_VERSION").to_owned(), host: host.to_owned(), at }
     }
 
     /// Parses the first line, unless its format version is not supported.
     pub fn parse(line: &str) -> Result<Self, String> {
         let header: Self = serde_json::from_str(line).map_err(|_| "the file has no recording header".to_owned())?;
-        if (OLDEST..=LAYOUT).contains(&header.recording) {
+        if (OLDEST_VERSION..=FORMAT_VERSION).contains(&header.recording) {
             return Ok(header);
         }
         Err(format!(
-            "the recording has format version {}, but this krescue reads versions {OLDEST} to {LAYOUT}. Replay it with krescue {}",
+            "the recording has format version {}, but this krescue reads versions {OLDEST_VERSION} to \
+             {FORMAT_VERSION}. Replay it with krescue {}",
             header.recording, header.krescue
         ))
     }
@@ -122,26 +122,26 @@ pub struct Recorded {
 impl Recorded {
     /// Parses a line after the header. Returns `None` for a kind of fact that only a newer krescue knows.
     pub fn parse(line: &str) -> Result<Option<Self>, String> {
-        let wrong = match serde_json::from_str(line) {
+        let message = match serde_json::from_str(line) {
             Ok(recorded) => return Ok(Some(recorded)),
             Err(error) => error.to_string(),
         };
-        match serde_json::from_str::<Other>(line) {
+        match serde_json::from_str::<UnknownFactLine>(line) {
             Ok(other) if other.kind.len() == 1 && !KINDS.iter().any(|kind| other.kind.contains_key(*kind)) => Ok(None),
-            _ => Err(wrong),
+            _ => Err(message),
         }
     }
 }
 
-/// A line with an unknown kind of fact.
 #[derive(Debug, Deserialize)]
-struct Other {
+struct UnknownFactLine {
     #[serde(rename = "at")]
     _at: Timestamp,
     #[serde(flatten)]
     kind: BTreeMap<String, serde_json::Value>,
 }
 
+/// The totals of a verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Verified {
     /// The number of partitions that were read.
@@ -166,7 +166,7 @@ pub(crate) fn headline(header: &Header, facts: &[Recorded], zone: &TimeZone) -> 
         _ => None,
     });
     lines.extend(last_startup.map(|report| match &report.end {
-        Some(end) => format!("Result: {}", sentence(&progress::ended_by(end, report.kernel_kill.as_ref()))),
+        Some(end) => format!("Result: {}", sentence(&progress::end_text_with_kill(end, report.kernel_kill.as_ref()))),
         None => "The recording ends before the startup does.".to_owned(),
     }));
     lines
@@ -185,17 +185,16 @@ pub(crate) fn describe(fact: &Fact, hidden: &HiddenTopics) -> Vec<String> {
             let partitions = plural(partitions, "partition", "partitions");
             vec![format!("{partitions} in {}.", plural(dirs.len() as u64, "log dir", "log dirs"))]
         }
-        Fact::PastBoots(history) => Vec::from_iter(crash_loop::while_down(history)),
+        Fact::PastBoots(history) => Vec::from_iter(crash_loop::labeled_loop_while_down(history)),
         Fact::Volumes(facts) => {
-            let rows = facts.report.rows.iter();
-            rows.map(|row| {
+            let lines = facts.report.rows.iter().map(|row| {
                 let dir = row.facts.dir.display();
                 match row.facts.space {
                     Some(space) => format!("{dir} has {} free.", text::bytes(space.free)),
                     None => format!("The free space of {dir} is unknown."),
                 }
-            })
-            .collect()
+            });
+            lines.collect()
         }
         Fact::Found { log_dir, dir_name, finding } => {
             let place = log_dir.join(dir_name.as_deref().unwrap_or_default());
@@ -205,7 +204,7 @@ pub(crate) fn describe(fact: &Fact, hidden: &HiddenTopics) -> Vec<String> {
             let partitions = plural(verified.logs, "partition", "partitions");
             vec![format!("Verified {partitions}, {} with findings.", count(verified.bad))]
         }
-        Fact::Cluster(facts) => vec![replicas::state_with_hidden(facts, hidden)],
+        Fact::Cluster(facts) => vec![replicas::cluster_state_text(facts, hidden)],
         Fact::ClusterLost { cause } => vec![format!("No broker responds: {cause}")],
         Fact::Boot(_) | Fact::HiddenTopics(_) => vec![],
     }

@@ -3,12 +3,11 @@
 use crate::format::file_name::LOCK;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{DirRepair, HandOver, LossReason, Quarantine, Step, StepAction};
-use crate::present::text;
-use crate::present::text::capitalized;
+use crate::present::text::{self, capitalized};
 use crate::terms::Offset;
 
 /// Returns the kind of a finding in a few words.
-pub(crate) fn code(code: FindingCode) -> String {
+pub(crate) fn code_label(code: FindingCode) -> String {
     let text = match code {
         FindingCode::TornTail => "torn write",
         FindingCode::ZeroTail => "zeros at the end",
@@ -38,7 +37,6 @@ pub(crate) fn code(code: FindingCode) -> String {
     text.to_owned()
 }
 
-/// Returns what a severity means for the operator.
 pub(crate) fn severity_label(severity: Severity) -> &'static str {
     match severity {
         Severity::Routine => "Harmless",
@@ -49,8 +47,8 @@ pub(crate) fn severity_label(severity: Severity) -> &'static str {
 }
 
 /// Returns the kind and the place of a finding: `CRC mismatch at offsets 333 to 334`.
-pub(crate) fn finding(finding: &Finding) -> String {
-    let kind = code(finding.code);
+pub(crate) fn finding_text(finding: &Finding) -> String {
+    let kind = code_label(finding.code);
     match (finding.damage, finding.offset, finding.position) {
         (Some(damage), ..) => format!("{kind} at {}", damage.offsets_text()),
         (None, Some(offset), _) => format!("{kind} at offset {offset}"),
@@ -64,8 +62,8 @@ pub(crate) fn finding_label(finding: &Finding) -> String {
     match finding.code {
         FindingCode::LogDir if finding.file.as_deref() == Some(LOCK) => "Unused .lock file".to_owned(),
         // These codes name only a place, so the message must say what is wrong there.
-        FindingCode::LogDir | FindingCode::Volume | FindingCode::HostAdvice => first_clause(finding.statement()),
-        other => capitalized(&code(other)),
+        FindingCode::LogDir | FindingCode::Volume | FindingCode::HostAdvice => first_clause(finding.first_sentence()),
+        other => capitalized(&code_label(other)),
     }
 }
 
@@ -74,15 +72,15 @@ fn first_clause(sentence: &str) -> String {
     const MAX_CHARS: usize = 32;
     let mut clause = String::new();
     for word in sentence.split(' ') {
-        let bare = word.trim_end_matches([',', ':', ';', '.']);
-        if clause.chars().count() + bare.chars().count() > MAX_CHARS {
+        let unpunctuated = word.trim_end_matches([',', ':', ';', '.']);
+        if clause.chars().count() + unpunctuated.chars().count() > MAX_CHARS {
             if clause.is_empty() {
-                clause.extend(bare.chars().take(MAX_CHARS));
+                clause.extend(unpunctuated.chars().take(MAX_CHARS));
             }
             return format!("{}…", clause.trim_end());
         }
-        clause.push_str(bare);
-        if bare != word {
+        clause.push_str(unpunctuated);
+        if unpunctuated != word {
             break;
         }
         clause.push(' ');
@@ -90,13 +88,12 @@ fn first_clause(sentence: &str) -> String {
     clause.trim_end().to_owned()
 }
 
-pub(crate) fn offset(offset: impl Into<Option<Offset>>) -> String {
-    let known = offset.into().map(text::offset);
-    known.unwrap_or_else(|| "unknown".to_owned())
+pub(crate) fn offset_or_unknown(offset: impl Into<Option<Offset>>) -> String {
+    offset.into().map_or_else(|| text::UNKNOWN.to_owned(), text::offset)
 }
 
 /// Returns why Kafka would delete valid records.
-pub(crate) fn ask_reason(reason: LossReason) -> &'static str {
+pub(crate) fn loss_reason_text(reason: LossReason) -> &'static str {
     match reason {
         LossReason::BatchesBehindCut => "valid batches follow the damage in the same segment",
         LossReason::LaterSegments => "Kafka deletes all segments after the damage",
@@ -111,7 +108,7 @@ pub(crate) fn ask_reason(reason: LossReason) -> &'static str {
 }
 
 /// Describes a step in the imperative. The length of an index is left out, because most of it may be preallocated.
-pub(crate) fn step(step: &Step) -> String {
+pub(crate) fn step_text(step: &Step) -> String {
     let file = &step.file;
     match &step.action {
         StepAction::Remove { .. } if is_index(file) => format!("delete {file}"),
@@ -139,29 +136,19 @@ pub(crate) fn step(step: &Step) -> String {
         StepAction::CopyPart { source, start, len, .. } => {
             format!("write {file} from {source}, starting at byte {} ({})", text::count(*start), text::bytes(*len))
         }
-        StepAction::Allocate { len, .. } => {
-            format!("preallocate {file} (sparse, {} long)", text::bytes(*len))
-        }
+        StepAction::Allocate { len, .. } => format!("preallocate {file} (sparse, {} long)", text::bytes(*len)),
         StepAction::Rename { to } => format!("rename {file} to {to}"),
         StepAction::RemoveDir => format!("delete the directory {file}"),
-        StepAction::Restore { .. } | StepAction::Append { .. } if is_index(file) => {
-            format!("restore {file}")
-        }
-        StepAction::Restore { kept, .. } => {
-            format!("restore {file} ({})", text::bytes(kept.len))
-        }
+        StepAction::Restore { .. } | StepAction::Append { .. } if is_index(file) => format!("restore {file}"),
+        StepAction::Restore { kept, .. } => format!("restore {file} ({})", text::bytes(kept.len)),
         StepAction::Append { from, kept, .. } => {
             format!("restore {} after byte {} of {file}", text::bytes(kept.len), text::count(*from))
         }
-        StepAction::CopyOut { to, len, .. } => {
-            format!("copy {file} to {} ({})", to.display(), text::bytes(*len))
-        }
-        StepAction::MoveDir { from, to } => {
-            format!("rename {} to {}", from.display(), to.display())
-        }
+        StepAction::CopyOut { to, len, .. } => format!("copy {file} to {} ({})", to.display(), text::bytes(*len)),
+        StepAction::MoveDir { from, to } => format!("rename {} to {}", from.display(), to.display()),
         StepAction::SetOwner { to, .. } => {
             let what = if file == "." { "the directory" } else { file };
-            owner(what, to)
+            set_owner_text(what, to)
         }
     }
 }
@@ -171,24 +158,21 @@ fn is_index(file: &str) -> bool {
     file.strip_suffix(".log").is_none() && parts.any(|part| matches!(part, "index" | "timeindex"))
 }
 
-pub(crate) fn owner(what: &str, to: &crate::plan::FileOwner) -> String {
-    let uid = to.uid;
-    let gid = to.gid;
-    let mode = to.mode & 0o7777;
-    format!("set the owner of {what} to user {uid} and group {gid}, mode {mode:o}")
+pub(crate) fn set_owner_text(what: &str, to: &crate::plan::FileOwner) -> String {
+    format!("set the owner of {what} to user {} and group {}, mode {:o}", to.uid, to.gid, to.mode & 0o7777)
 }
 
 /// Describes a repair of a log dir in the imperative.
-pub(crate) fn repair(mend: &DirRepair) -> String {
-    let name = mend.name();
-    match mend {
+pub(crate) fn repair_text(repair: &DirRepair) -> String {
+    let name = repair.name();
+    match repair {
         DirRepair::Write { text, replaces, .. } => {
             let verb = if replaces.is_some() { "rewrite" } else { "write" };
             format!("{verb} {name} ({})", text::bytes(text.len() as u64))
         }
         DirRepair::SetOwner { to, .. } => {
             let what = if name == "." { "the log dir" } else { name };
-            owner(what, to)
+            set_owner_text(what, to)
         }
         DirRepair::RemoveDir { .. } => format!("delete the empty directory {name}"),
         DirRepair::CreateDir { .. } => format!("create the directory {name}"),
@@ -197,7 +181,7 @@ pub(crate) fn repair(mend: &DirRepair) -> String {
 }
 
 /// Returns a suffix for a step whose bytes are saved in the quarantine.
-pub(crate) fn kept(step: &Step) -> &'static str {
+pub(crate) fn quarantine_suffix(step: &Step) -> &'static str {
     match step.quarantine {
         Quarantine::Keep if step.removed_bytes() > 0 => ", copied to the quarantine first",
         _ => "",
@@ -205,7 +189,7 @@ pub(crate) fn kept(step: &Step) -> &'static str {
 }
 
 /// Explains a `--hand-over` value, which sets how much of a recovered log dir Kafka reads again at startup.
-pub(crate) fn hand_over(hand_over: HandOver) -> &'static str {
+pub(crate) fn hand_over_text(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "the checkpoints stay as they are, so Kafka repeats the whole recovery",
         HandOver::Verify => "the recovery points are updated, so Kafka reads only each last segment again",

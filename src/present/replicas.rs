@@ -1,7 +1,6 @@
-//! The text about replicas that the dashboard and the commands share: lag, rates, causes and remedies.
-//!
-//! A report is one sample as the `replicas` command shows it: the totals, the verdict and the progress of a wait. The
-//! state of the whole cluster takes one line, for commands and recordings.
+//! The text about replicas that the dashboard and the commands share: lag, rates, causes and remedies. A
+//! [`ReplicaReport`] is one sample of the cluster as the `replicas` command shows it, with its totals and problems.
+//! A row *needs attention* if its replica is out of sync or offline, or its partition is leaderless or below min ISR.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,9 +9,11 @@ use serde::Serialize;
 use self::facts::{ClusterFacts, ClusterTotals, ReplicaForecast};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::verdict::Urgency;
-use crate::observe::cluster::{BrokerVolume, ClusterSample, HiddenTopics, InSyncIn, LagCause, Quorum, ReplicaRow};
+use crate::observe::cluster::{
+    BrokerVolume, ClusterSample, HiddenTopics, InSyncEstimate, LagCause, Quorum, ReplicaRow,
+};
 use crate::plan::{Reassignment, TruncationCause};
-use crate::present::leaders::{brokers, reassignment_text};
+use crate::present::leaders::{brokers_text, reassignment_text};
 use crate::present::text::{bytes, count, duration, offset, plural, rate, sentence};
 use crate::terms::{CommandLine, Order, TopicPartition};
 
@@ -24,7 +25,6 @@ pub(crate) const COPY_FIRST: &str = "Copy the partition's directory first if you
 pub(crate) const HIDDEN_TOPICS_REMEDY: &str =
     "Use a login with Describe on the cluster and all topics: --command-config FILE.";
 
-/// One sample of the selected replicas.
 pub(crate) struct ReplicaReport {
     pub(crate) sample: ClusterSample,
     /// The replicas, ordered by partition and then by assignment.
@@ -45,15 +45,14 @@ pub(crate) struct ReplicaReport {
 }
 
 impl ReplicaReport {
-    /// Returns what a replica will truncate, if that is known.
     pub(crate) fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_local = Some(row.broker) == self.node_id;
         if is_local { self.forecasts.get(&row.partition) } else { None }
     }
 
     pub(crate) fn reassignment(&self, row: &ReplicaRow) -> Option<&Reassignment> {
-        let found = (self.reassignments).binary_search_by(|reassignment| reassignment.partition.cmp(&row.partition));
-        self.reassignments.get(found.ok()?)
+        let index = self.reassignments.binary_search_by(|reassignment| reassignment.partition.cmp(&row.partition));
+        self.reassignments.get(index.ok()?)
     }
 
     /// Describes a cluster whose only running broker has no replicas, as after a change of its id.
@@ -67,7 +66,7 @@ impl ReplicaReport {
                 "Broker {} is the only running broker, and has no replicas: all belong to {}. If it is the same broker with a \
                  new id, stop it, and give it its old node.id or broker.id and its old log dirs. Otherwise start the others.",
                 only.id,
-                brokers(owners)
+                brokers_text(owners)
             )
         })
     }
@@ -84,7 +83,8 @@ impl ReplicaReport {
             totals.replicas += 1;
             totals.out_of_sync += u64::from(!row.is_in_sync());
             totals.offline += u64::from(row.offline);
-            if previous.replace(&row.partition) != Some(&row.partition) {
+            let is_first_of_partition = previous.replace(&row.partition) != Some(&row.partition);
+            if is_first_of_partition {
                 totals.partitions += 1;
                 totals.under_min_isr += u64::from(row.is_under_min_isr() == Some(true));
                 totals.without_leader += u64::from(row.leader.is_none());
@@ -102,7 +102,6 @@ impl ReplicaReport {
             || self.sample.brokers.values().any(|broker| broker.failure.is_some())
     }
 
-    /// Returns the problems, worst first.
     pub(crate) fn problems(&self) -> Vec<ReplicaProblem> {
         let totals = self.totals();
         let mut problems = Vec::new();
@@ -122,38 +121,38 @@ impl ReplicaReport {
             let verb = if totals.out_of_sync == 1 { "is" } else { "are" };
             let all = plural(totals.replicas, "replica", "replicas");
             let text = format!("{} of {all} {verb} not in sync.", count(totals.out_of_sync));
-            add(Urgency::Work, "UNDER-REPLICATED", text);
+            add(Urgency::NeedsAction, "UNDER-REPLICATED", text);
         }
         if !self.reassignments.is_empty() {
             let subject = plural(self.reassignments.len() as u64, "partition is", "partitions are");
             let down = self.reassignments.iter().flat_map(|reassignment| reassignment.down.iter().copied());
             let down: BTreeSet<i32> = down.collect();
-            let stuck = (!down.is_empty()).then(|| format!(" That cannot end without {}.", brokers(down)));
+            let stuck = (!down.is_empty()).then(|| format!(" That cannot end without {}.", brokers_text(down)));
             let text = format!("{subject} being reassigned.{}", stuck.unwrap_or_default());
-            add(Urgency::Work, "REASSIGNING", text);
+            add(Urgency::NeedsAction, "REASSIGNING", text);
         }
         if totals.offline > 0 {
             let subject = plural(totals.offline, "replica is", "replicas are");
-            let is_counted = self.rows.iter().all(|row| !(row.offline && row.is_in_sync()));
-            let overlap = if is_counted { " (included in those that are not in sync)" } else { "" };
-            add(Urgency::Work, "DEGRADED", format!("{subject} offline{overlap}."));
+            let has_offline_in_isr = self.rows.iter().any(|row| row.offline && row.is_in_sync());
+            let overlap = if has_offline_in_isr { "" } else { " (included in those that are not in sync)" };
+            add(Urgency::NeedsAction, "DEGRADED", format!("{subject} offline{overlap}."));
         }
         if totals.only_one_in_sync > 0 {
             let subject = plural(totals.only_one_in_sync, "partition has", "partitions have");
-            add(Urgency::Work, "AT RISK", format!("{subject} only one in-sync replica."));
+            add(Urgency::NeedsAction, "AT RISK", format!("{subject} only one in-sync replica."));
         }
-        if let Some(found) = &self.local_cause
+        if let Some(diagnosis) = &self.local_cause
             && self.lost_quorum().is_none()
         {
-            add(Urgency::Work, "DEGRADED", found.reason.clone());
+            add(Urgency::NeedsAction, "DEGRADED", diagnosis.reason.clone());
         }
         for (id, broker) in &self.sample.brokers {
             if let Some(failure) = &broker.failure {
-                add(Urgency::Work, "UNKNOWN", sentence(&format!("broker {id} does not answer: {failure}")));
+                add(Urgency::NeedsAction, "UNKNOWN", sentence(&format!("broker {id} does not answer: {failure}")));
             }
         }
         if let Some(hidden) = hidden_cause(&self.hidden) {
-            add(Urgency::Work, "UNKNOWN", sentence(&hidden));
+            add(Urgency::NeedsAction, "UNKNOWN", sentence(&hidden));
         }
         problems
     }
@@ -175,9 +174,11 @@ impl ReplicaReport {
 
     /// Returns why a replica lags, what it will truncate, and the state of its partition.
     pub(crate) fn notes(&self, row: &ReplicaRow) -> Vec<ReplicaNote> {
-        let causes =
-            row.causes.iter().map(|row_cause| (cause(row_cause), Some(replica_remedy(row, row_cause, self.node_id))));
-        let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
+        let causes = row
+            .causes
+            .iter()
+            .map(|row_cause| (lag_cause_text(row_cause), Some(replica_remedy(row, row_cause, self.node_id))));
+        let unexplained = unexplained_text(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
         let truncation = truncation.map(|text| (format!("at startup Kafka {text}"), Some(COPY_FIRST)));
         let facts = partition_notes(row).into_iter().map(|text| (text, None));
@@ -193,7 +194,7 @@ impl ReplicaReport {
         let mut facts = ClusterFacts {
             at: self.sample.at,
             took_ms: self.sample.took_ms,
-            requests: self.sample.requests,
+            requests: self.sample.request_count,
             found_by,
             is_from_demo: false,
             is_partial: false,
@@ -237,7 +238,6 @@ pub(crate) struct ReplicaProblem {
     pub(crate) text: String,
 }
 
-/// A fact about one replica, and what to do about it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct ReplicaNote {
     pub(crate) text: String,
@@ -278,34 +278,34 @@ pub(crate) fn bytes_rate(row: &ReplicaRow) -> String {
 /// Returns the time until a replica is in sync: `in ISR`, `~11 s`, `never` or `unknown`.
 pub(crate) fn in_sync_in(row: &ReplicaRow) -> String {
     match row.in_sync_in {
-        InSyncIn::Now => "in ISR".to_owned(),
-        InSyncIn::Seconds(seconds) => format!("~{}", duration(seconds)),
-        InSyncIn::Never => "never".to_owned(),
-        InSyncIn::Unknown => UNKNOWN.to_owned(),
+        InSyncEstimate::Now => "in ISR".to_owned(),
+        InSyncEstimate::Seconds(seconds) => format!("~{}", duration(seconds)),
+        InSyncEstimate::Never => "never".to_owned(),
+        InSyncEstimate::Unknown => UNKNOWN.to_owned(),
     }
 }
 
 /// Returns a smoothed estimate in one unit, such as `~45 s` or `~3 min`, so that it does not flicker.
-pub(crate) fn eta_text(eta: InSyncIn) -> String {
+pub(crate) fn eta_text(eta: InSyncEstimate) -> String {
     match eta {
-        InSyncIn::Now => "-".to_owned(),
-        InSyncIn::Seconds(seconds @ ..100) => format!("~{} s", seconds.max(1)),
-        InSyncIn::Seconds(seconds @ ..6_000) => format!("~{} min", (seconds + 30) / 60),
-        InSyncIn::Seconds(seconds @ ..172_800) => format!("~{} h", (seconds + 1_800) / 3_600),
-        InSyncIn::Seconds(seconds) => format!("~{} d", count(seconds / 86_400)),
-        InSyncIn::Never => "never".to_owned(),
-        InSyncIn::Unknown => UNKNOWN.to_owned(),
+        InSyncEstimate::Now => "-".to_owned(),
+        InSyncEstimate::Seconds(seconds @ ..100) => format!("~{} s", seconds.max(1)),
+        InSyncEstimate::Seconds(seconds @ ..6_000) => format!("~{} min", (seconds + 30) / 60),
+        InSyncEstimate::Seconds(seconds @ ..172_800) => format!("~{} h", (seconds + 1_800) / 3_600),
+        InSyncEstimate::Seconds(seconds) => format!("~{} d", count(seconds / 86_400)),
+        InSyncEstimate::Never => "never".to_owned(),
+        InSyncEstimate::Unknown => UNKNOWN.to_owned(),
     }
 }
 
 /// Returns broker ids as Kafka's tools write them, or `none`.
-pub(crate) fn ids(list: &[i32]) -> String {
+pub(crate) fn id_list(list: &[i32]) -> String {
     let ids: Vec<_> = list.iter().map(ToString::to_string).collect();
     if ids.is_empty() { "none".to_owned() } else { ids.join(",") }
 }
 
 /// Says what is still needed to explain a replica outside the ISR. Returns `None` if it has a cause or is catching up.
-pub(crate) fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
+pub(crate) fn unexplained_text(row: &ReplicaRow) -> Option<&'static str> {
     // An unclean election is a possible consequence, not a cause.
     let has_cause = row.causes.iter().any(|cause| *cause != LagCause::UncleanElection);
     if has_cause || row.is_in_sync() {
@@ -314,33 +314,34 @@ pub(crate) fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
     Some(match (row.lag_records, row.in_sync_in) {
         (None, _) => "no cause yet: the replica or its leader reported no log end offset",
         (Some(0), _) => "no cause yet: the replica has all records and should join the ISR in 20 s",
-        (_, InSyncIn::Unknown) => "no cause yet: measuring the rate takes a second sample",
-        (_, InSyncIn::Never) => "no cause yet: detecting a stalled replica takes 20 s",
-        (_, InSyncIn::Now | InSyncIn::Seconds(_)) => return None,
+        (_, InSyncEstimate::Unknown) => "no cause yet: measuring the rate takes a second sample",
+        (_, InSyncEstimate::Never) => "no cause yet: detecting a stalled replica takes 20 s",
+        (_, InSyncEstimate::Now | InSyncEstimate::Seconds(_)) => return None,
     })
 }
 
 /// Returns the facts about a replica and its partition that are not causes of lag.
 pub(crate) fn partition_notes(row: &ReplicaRow) -> Vec<String> {
     let mut notes = Vec::new();
-    if let ([only], true) = (row.isr.as_slice(), row.replicas.len() > 1) {
+    if let [only] = row.isr.as_slice()
+        && row.replicas.len() > 1
+    {
         notes.push(format!("broker {only} has the only in-sync replica"));
     }
     if let (Some(true), Some(min)) = (row.is_under_min_isr(), row.min_isr) {
         notes.push(format!("below min ISR ({} of {min})", row.isr.len()));
     }
-    if row.is_eligible() {
+    if row.is_eligible_leader() {
         notes.push("eligible to become leader (ELR)".to_owned());
     }
     if let Some((dir, left)) = &row.moving {
-        let left = move_left(*left, row.moved_in_s);
-        notes.push(format!("moving to {}, {left}", dir.display()));
+        notes.push(format!("moving to {}, {}", dir.display(), move_left_text(*left, row.moved_in_s)));
     }
     notes
 }
 
 /// Returns what is left of a move to another log dir: `1,200 records left, ~3 s`.
-pub(crate) fn move_left(records: i64, seconds: Option<u64>) -> String {
+pub(crate) fn move_left_text(records: i64, seconds: Option<u64>) -> String {
     let left = count(u64::try_from(records).unwrap_or(0));
     let until = seconds.map_or_default(|seconds| format!(", ~{}", duration(seconds)));
     format!("{left} records left{until}")
@@ -352,13 +353,10 @@ pub(crate) fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
     let records = plural(cut.records, "record", "records");
     let at = offset(cut.cut_to);
     let reason = match (cut.cause?, cut.epoch) {
-        (TruncationCause::Diverged, Some(epoch)) => {
-            format!("the log diverges from the leader's after epoch {epoch}")
-        }
-        (TruncationCause::Diverged, None) => {
-            format!("the log diverges from the leader's at offset {at}")
-        }
+        (TruncationCause::Diverged, Some(epoch)) => format!("the log diverges from the leader's after epoch {epoch}"),
+        (TruncationCause::Diverged, None) => format!("the log diverges from the leader's at offset {at}"),
         (TruncationCause::LeaderEndsBefore, _) => format!("the leader's log ends at offset {at}"),
+        // The follower restarts at the leader's log start. `is_expired`: it loses only what retention has deleted.
         (TruncationCause::LeaderStartsBehind, _) if !cut.is_expired() => {
             format!("the log diverges from the leader's, which starts at offset {at}")
         }
@@ -377,8 +375,7 @@ pub(crate) fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
     Some(format!("will truncate {records}{acknowledged}: {reason}"))
 }
 
-/// Returns why a replica is behind, as a phrase.
-pub(crate) fn cause(cause: &LagCause) -> String {
+pub(crate) fn lag_cause_text(cause: &LagCause) -> String {
     match cause {
         LagCause::BrokerGone => "the broker is down, or fenced by the controller".to_owned(),
         LagCause::NoAnswer { failure } => format!("the broker does not answer: {failure}"),
@@ -389,17 +386,13 @@ pub(crate) fn cause(cause: &LagCause) -> String {
         LagCause::UncleanElection => {
             "unclean election is allowed: if the last in-sync replica fails, records are lost".to_owned()
         }
-        LagCause::Throttled { rate: per_second } => {
-            format!("a replication throttle of {} is set", rate(*per_second))
-        }
+        LagCause::Throttled { rate: per_second } => format!("a replication throttle of {} is set", rate(*per_second)),
         LagCause::SlowerThanLeader { takes, appends } => format!(
             "the follower fetches {} records/s and the leader appends {}",
             count(rounded(*takes)),
             count(rounded(*appends))
         ),
-        LagCause::StandsStill { seconds } => {
-            format!("the follower has fetched nothing for {}", duration(*seconds))
-        }
+        LagCause::StandsStill { seconds } => format!("the follower has fetched nothing for {}", duration(*seconds)),
         LagCause::LeaderCorrupt { leader, offset: at } => format!(
             "the follower is stuck, because its leader, broker {leader}, has a corrupt batch at offset {}",
             offset(*at)
@@ -414,7 +407,7 @@ pub(crate) fn cause(cause: &LagCause) -> String {
     }
 }
 
-pub(crate) fn remedy(cause: &LagCause) -> &'static str {
+pub(crate) fn lag_remedy(cause: &LagCause) -> &'static str {
     match cause {
         LagCause::BrokerGone => "Run krescue status on the broker's host.",
         LagCause::NoAnswer { .. } => {
@@ -459,7 +452,7 @@ pub(crate) fn replica_remedy(row: &ReplicaRow, cause: &LagCause, node_id: Option
         LagCause::NoLeader if row.replicas.len() == 1 => {
             "This is the only replica, so keep its files. The partition is offline until its broker serves it again."
         }
-        _ => remedy(cause),
+        _ => lag_remedy(cause),
     }
 }
 
@@ -495,10 +488,10 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
 }
 
 /// Returns the commands that verify and repair the leader, if a replica is stuck on a corrupt batch there.
-pub(crate) fn leader_repair(row: &ReplicaRow) -> Option<[String; 2]> {
-    let mut causes = row.causes.iter();
-    causes.any(|cause| matches!(cause, LagCause::LeaderCorrupt { .. })).then(|| {
-        let partition = &row.partition;
+pub(crate) fn leader_repair_commands(row: &ReplicaRow) -> Option<[String; 2]> {
+    let partition = &row.partition;
+    let is_stuck = row.causes.iter().any(|cause| matches!(cause, LagCause::LeaderCorrupt { .. }));
+    is_stuck.then(|| {
         [
             CommandLine::verify().partition(partition).to_string(),
             CommandLine::salvage().partition(partition).to_string(),
@@ -507,20 +500,19 @@ pub(crate) fn leader_repair(row: &ReplicaRow) -> Option<[String; 2]> {
 }
 
 /// Returns the state of a cluster in which ACLs may hide topics, in one line.
-pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> String {
+pub(crate) fn cluster_state_text(facts: &ClusterFacts, hidden: &HiddenTopics) -> String {
     let mut brokers = plural(facts.brokers.len() as u64, "broker", "brokers");
     let failed = facts.brokers.iter().filter(|(_, error)| error.is_some());
     if let silent @ 1.. = failed.count() as u64 {
         let silent = plural(silent, "does not answer", "do not answer");
         brokers = format!("{brokers} ({silent})");
     }
-    let sums = facts.sums();
+    let sums = facts.totals();
     let hidden = hidden_text(hidden);
-    let has_problems = sums.out_of_sync + sums.under_min_isr + sums.without_leader + sums.only_here > 0;
-    let state = (has_problems || hidden.is_none()).then(|| state_text(&sums));
+    let has_problems = sums.out_of_sync + sums.under_min_isr + sums.without_leader + sums.only_in_sync_here > 0;
+    let state = (has_problems || hidden.is_none()).then(|| totals_text(&sums));
     let truncation = truncation_summary(facts.forecasts.values());
-    let parts = [Some(brokers), hidden, state, truncation];
-    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+    [Some(brokers), hidden, state, truncation].into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 /// Describes the topics that ACLs hide, or returns `None` if there are none.
@@ -528,7 +520,6 @@ pub(crate) fn hidden_text(hidden: &HiddenTopics) -> Option<String> {
     hidden_cause(hidden).map(|cause| format!("UNKNOWN: {cause}"))
 }
 
-/// Returns [`hidden_text`] without its label.
 fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
     let Some(first) = hidden.topics.first() else {
         return hidden.may_be_more.then(|| "ACLs may hide topics from this client".to_owned());
@@ -546,17 +537,18 @@ fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
 }
 
 /// Returns the active controller, the voters that stopped fetching, and how many more may fail.
-pub(crate) fn quorum(quorum: &Quorum) -> String {
+pub(crate) fn quorum_text(quorum: &Quorum) -> String {
     let voters: Vec<i32> = quorum.voters.iter().map(|voter| voter.id).collect();
-    let mut text = format!("Quorum: controller {} (epoch {}), voters {}.", quorum.leader, quorum.epoch, ids(&voters));
-    let (Some(current), Some(may_fail)) = (quorum.current_voters(), quorum.may_fail()) else {
+    let mut text =
+        format!("Quorum: controller {} (epoch {}), voters {}.", quorum.leader, quorum.epoch, id_list(&voters));
+    let (Some(current), Some(may_fail)) = (quorum.live_voters(), quorum.tolerated_failures()) else {
         return text;
     };
     let missing = voters.into_iter().filter(|id| !current.contains(id));
     match missing.collect::<Vec<_>>().as_slice() {
         [] => {}
         [id] => text = format!("{text} Voter {id} is not fetching."),
-        several => text = format!("{text} Voters {} are not fetching.", ids(several)),
+        several => text = format!("{text} Voters {} are not fetching.", id_list(several)),
     }
     match may_fail {
         0 => format!("{text} If one more fails, no controller can be elected."),
@@ -585,22 +577,21 @@ pub(crate) fn truncation_text(records: u64) -> String {
 }
 
 /// Returns the problems of the cluster's replicas as a phrase.
-pub(crate) fn state_text(sums: &ClusterTotals) -> String {
+pub(crate) fn totals_text(sums: &ClusterTotals) -> String {
     let partitions = |number| plural(number, "partition", "partitions");
     let mut parts = Vec::new();
     if sums.without_leader > 0 {
         parts.push(format!("{} without a leader", partitions(sums.without_leader)));
     }
     if sums.out_of_sync > 0 {
-        let left = sums.in_sync_in.map(|seconds| format!(" (~{} left)", duration(seconds)));
-        let replicas = plural(sums.out_of_sync, "replica", "replicas");
-        parts.push(format!("{replicas} not in sync{}", left.unwrap_or_default()));
+        let left = sums.seconds_until_in_sync.map_or_default(|seconds| format!(" (~{} left)", duration(seconds)));
+        parts.push(format!("{} not in sync{left}", plural(sums.out_of_sync, "replica", "replicas")));
     }
     if sums.under_min_isr > 0 {
         parts.push(format!("{} below min ISR", count(sums.under_min_isr)));
     }
-    if sums.only_here > 0 {
-        parts.push(format!("{} in sync only on this broker", partitions(sums.only_here)));
+    if sums.only_in_sync_here > 0 {
+        parts.push(format!("{} in sync only on this broker", partitions(sums.only_in_sync_here)));
     }
     if parts.is_empty() {
         return format!("{}, all in sync", partitions(sums.partitions));

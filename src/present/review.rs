@@ -1,6 +1,6 @@
 //! The review of a plan: what an operator agrees to by applying it. Both front ends show this, for every kind of plan.
 //! An *offline* plan changes a stopped broker's files, and an *admin* plan the running cluster. The *loss account*
-//! lists the lost records. The class is the risk, from A (no data loss) to C (valid records are deleted).
+//! lists the lost records. The class is the risk: A (no data loss), B (what Kafka would delete) or C (data loss).
 //!
 //! The command line prints [`PlanReview::rows`]. A dialog has less space, so it opens with [`PlanReview::brief`] and
 //! keeps [`PlanReview::details`] behind a key.
@@ -12,18 +12,17 @@ use super::{account, admin, offline};
 use crate::plan::loss::LossAccount;
 use crate::plan::{AdminPlan, BackupFit, Class, PendingLimit, RecoveryPlan};
 
-/// A plan with its loss account and its risk.
 pub(crate) struct PlanReview<'a> {
     plan: ReviewedPlan<'a>,
     hash: &'a str,
     loss: &'a LossAccount,
     risk: Risk,
     /// Whether the plan removes the files of a deleted topic, whose records could otherwise still be saved.
-    ends_deleted_topic: bool,
+    removes_deleted_topic: bool,
     /// The backup's size against each limit on the space for it. If it is empty, the review promises no undo.
-    backup: &'a [BackupFit],
+    fits: &'a [BackupFit],
     /// A text about the plan's moves: how long they take, and how full they leave their destination.
-    copy: Option<&'a str>,
+    copy_text: Option<&'a str>,
 }
 
 #[derive(Clone, Copy)]
@@ -39,7 +38,7 @@ pub(crate) struct Risk {
     /// The class in the JSON output and in the host's policy.
     pub(super) class: Option<Class>,
     pub(super) explanation: Option<&'static str>,
-    /// The line that names the checks which were not made, if only they keep krescue from promising no data loss.
+    /// A line that names the skipped checks. It is set if they are the only reason not to promise "no data loss".
     pub(super) not_checked: Option<PlanLine>,
 }
 
@@ -52,8 +51,7 @@ pub(crate) struct BriefReview {
     pub(crate) effect: Vec<PlanLine>,
     /// Unlabelled remarks below the effect.
     pub(crate) notes: Vec<PlanLine>,
-    /// The heading of the folded details.
-    pub(crate) fold: String,
+    pub(crate) details_heading: String,
 }
 
 /// What a dialog knows about the host and the request, beside the plan.
@@ -63,12 +61,11 @@ pub(crate) struct ReviewContext<'a> {
     pub(crate) host: &'a str,
     pub(crate) node_id: Option<i32>,
     pub(crate) supervisor: Option<&'a SupervisorOverview>,
-    /// The title of the plan that this one undoes.
     pub(crate) undone_title: Option<&'a str>,
     /// Whether a cleanup deletes by retention limits that the operator chose, and not by the topics' own.
-    pub(crate) tries_limits: bool,
+    pub(crate) uses_chosen_limits: bool,
     /// The retention limits that krescue will set on the topics once the broker is running again.
-    pub(crate) later_limits: &'a [PendingLimit],
+    pub(crate) pending_limits: &'a [PendingLimit],
     /// Whether a change to the running cluster is meant to stay.
     pub(crate) is_lasting: bool,
 }
@@ -83,29 +80,30 @@ impl<'a> PlanReview<'a> {
     }
 
     fn new(plan: ReviewedPlan<'a>, hash: &'a str, loss: &'a LossAccount, risk: Risk) -> Self {
-        Self { plan, hash, loss, risk, ends_deleted_topic: false, backup: &[], copy: None }
+        Self { plan, hash, loss, risk, removes_deleted_topic: false, fits: &[], copy_text: None }
     }
 
-    /// Withdraws the promise that no record is lost, because those of a deleted topic can still be saved.
+    /// Notes that the plan removes a deleted topic's files, whose records could still be saved. A harmless plan
+    /// (`Tone::Good`) is then shown with a warning and the label of class B, but its class stays the same.
     pub(crate) fn note_deleted_topic(&mut self) {
         if self.risk.tone == Tone::Good {
-            self.ends_deleted_topic = true;
+            self.removes_deleted_topic = true;
             self.risk.label = class_label(Some(Class::B));
             self.risk.tone = Tone::Warn;
             self.risk.explanation = Some("The records of a deleted topic are not saved yet.");
         }
     }
 
-    pub(crate) fn with_backup(self, backup: &'a [BackupFit]) -> Self {
-        Self { backup, ..self }
+    pub(crate) fn with_backup_fits(self, fits: &'a [BackupFit]) -> Self {
+        Self { fits, ..self }
     }
 
-    pub(crate) fn with_copy(self, copy: Option<&'a str>) -> Self {
-        Self { copy, ..self }
+    pub(crate) fn with_copy_text(self, copy_text: Option<&'a str>) -> Self {
+        Self { copy_text, ..self }
     }
 
     fn copy_line(&self) -> Option<PlanLine> {
-        self.copy.map(|text| line("Copy", Tone::Plain, text))
+        self.copy_text.map(|text| line("Copy", Tone::Plain, text))
     }
 
     pub(crate) fn risk(&self) -> &Risk {
@@ -116,17 +114,18 @@ impl<'a> PlanReview<'a> {
     pub(crate) fn rows(&self, lists_entries: bool) -> Vec<PlanLine> {
         let risk = line("Risk", self.risk.tone, self.risk.text());
         let mut loss = match self.plan {
-            ReviewedPlan::Admin(_) if !lists_entries || self.loss.is_empty() => account::admin_lines(self.loss),
-            ReviewedPlan::Offline(_) if !lists_entries && self.ends_deleted_topic => account::lines(self.loss),
-            ReviewedPlan::Offline(plan) if !lists_entries => offline::review::loss_lines(plan, self.loss),
-            _ => account::detail_lines(self.loss),
+            ReviewedPlan::Admin(_) if !lists_entries || self.loss.proves_no_loss() => account::admin_lines(self.loss),
+            _ if lists_entries => account::detail_lines(self.loss),
+            ReviewedPlan::Offline(plan) if !self.removes_deleted_topic => offline::review::loss_lines(plan, self.loss),
+            // With a deleted topic, the summary comes without the "No record." line that `loss_lines` can add.
+            _ => account::summary_lines(self.loss),
         };
         if !lists_entries {
             loss.extend(self.risk.not_checked.clone());
         }
         match self.plan {
             ReviewedPlan::Offline(plan) => {
-                offline::review::rows(plan, risk, loss, self.backup).into_iter().chain(self.copy_line()).collect()
+                offline::review::rows(plan, risk, loss, self.fits).into_iter().chain(self.copy_line()).collect()
             }
             ReviewedPlan::Admin(plan) => admin::review::rows(plan, risk, loss),
         }
@@ -136,7 +135,7 @@ impl<'a> PlanReview<'a> {
         let risk = self.risk.clone();
         match self.plan {
             ReviewedPlan::Offline(plan) => {
-                let mut brief = offline::review::brief(plan, self.loss, risk, self.backup, context);
+                let mut brief = offline::review::brief(plan, self.loss, risk, self.fits, context);
                 brief.effect.extend(self.copy_line());
                 brief
             }
@@ -146,14 +145,14 @@ impl<'a> PlanReview<'a> {
 
     pub(crate) fn details(&self, context: &ReviewContext<'_>) -> Vec<PlanLine> {
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::review::details(plan, self.hash, self.loss, self.backup, context),
+            ReviewedPlan::Offline(plan) => offline::review::details(plan, self.hash, self.loss, self.fits, context),
             ReviewedPlan::Admin(plan) => admin::review::details(plan),
         }
     }
 
     pub(crate) fn confirmation(&self, host: &str) -> Confirmation {
         match self.plan {
-            ReviewedPlan::Offline(plan) => Confirmation::of(plan, self.loss, host),
+            ReviewedPlan::Offline(plan) => Confirmation::of_offline(plan, self.loss, host),
             ReviewedPlan::Admin(plan) => admin::review::confirmation(plan, host),
         }
     }
@@ -178,7 +177,6 @@ impl Risk {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
     use crate::plan::{AdminRequest, AdminTask, AdminTaskAction};
 

@@ -1,6 +1,9 @@
-//! Words the outline of a route: its totals, its confirmation and its JSON. A *route* is the list of steps back to a
-//! broker that serves, and its *outline* adds the effect and the cost of each step, so that the operator can confirm
+//! Describes the outline of a route: its totals, its confirmation and its JSON. A *route* is the list of steps back to
+//! a broker that serves, and its *outline* adds the effect and the cost of each step, so that the operator can confirm
 //! all at once. A *limit* is a retention setting that a step sets. Class C means that valid records are deleted.
+//! A step's *task* is its kind: `Check` reads the batches for damage, and `Outside` is work that only the operator can
+//! do. A limit's *uncounted topics* are those whose loss could not be counted. A *claim* is what krescue can promise
+//! about a loss.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,8 +12,8 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::account::{self, count_text};
-use super::confirm::Phrase;
-use super::offline::review::ONLY_COPY;
+use super::confirm::{MAX_TYPED_NAME, Phrase, typed_records};
+use super::offline::review::MOVES_ONLY_COPY;
 use super::plan_line::{PlanLine, Tone, line};
 use super::retention::settings::time_limit_text;
 use super::text::{bytes, capitalized, duration, plural, rate};
@@ -21,14 +24,12 @@ use crate::plan::volumes::Heading;
 use crate::plan::{Class, PendingLimit};
 use crate::present::next_step::consumers_text;
 use crate::route::next_step::{NextStep, StepKind};
-use crate::route::outline::{Hint, Outline, OutlineStep, OutlineTask, topic_of};
+use crate::route::outline::{Outline, OutlineStep, OutlineTask, RouteHint, topic_of};
 use crate::terms::{CommandLine, GlobalOptions, Order};
 
 const MAX_NAMES: usize = 3;
 /// The topics that have already lost records share one count, so more of them fit.
 const MAX_LOST_NAMES: usize = 12;
-/// A longer name would wrap in the prompt.
-const MAX_TYPED_NAME: usize = 40;
 
 /// Returns a short title for a step that krescue does not apply as a plan, such as starting the broker or waiting.
 pub(crate) fn manual_title(step: &NextStep) -> String {
@@ -41,26 +42,26 @@ pub(crate) fn manual_title(step: &NextStep) -> String {
         (OutlineTask::Start, _) => "Start the broker".to_owned(),
         (OutlineTask::Check, _) => "Check the batches, and recover if needed".to_owned(),
         (_, StepKind::FollowStartup) => "Wait for the startup".to_owned(),
-        (OutlineTask::Wait, StepKind::SeeReplicas(_)) => "Wait until the replicas are in sync".to_owned(),
+        (OutlineTask::Wait, StepKind::HandleReplicas(_)) => "Wait until the replicas are in sync".to_owned(),
         (_, StepKind::AwaitFreeing { bytes: pending @ 1.., .. }) => {
             format!("Wait until Kafka has freed {}", bytes(*pending))
         }
         (OutlineTask::Wait, _) => "Wait for Kafka".to_owned(),
         _ => {
-            // The details have the rest of the text, and any command.
+            // Take the first sentence, up to its colon if three words precede that. The details have the rest.
             let text = step.text().unwrap_or_default();
-            let first = text.split(". ").next().unwrap_or_default();
-            let is_label = |clause: &&str| clause.contains(' ') && clause.split(' ').count() > 2;
-            first.split(": ").next().filter(is_label).unwrap_or(first).trim_end_matches('.').to_owned()
+            let sentence = text.split(". ").next().unwrap_or_default();
+            let clause = sentence.split(": ").next().filter(|clause| clause.split(' ').count() > 2);
+            clause.unwrap_or(sentence).trim_end_matches('.').to_owned()
         }
     }
 }
 
-/// Returns the step that sends `limits`, as a command in lower case.
+/// Returns the title of the step that sets `limits`, in lower case: `limit clicks to 2 days`.
 pub(crate) fn limits_title(limits: &[PendingLimit]) -> String {
     match limits {
-        [only] => match kept_text(only) {
-            Some(kept) => format!("limit {} to {kept}", only.topic),
+        [only] => match limit_values_text(only) {
+            Some(values) => format!("limit {} to {values}", only.topic),
             None => format!("change the settings of {}", only.topic),
         },
         all => format!("limit {}", short_list(all.iter().map(|limit| &limit.topic), MAX_NAMES)),
@@ -68,14 +69,14 @@ pub(crate) fn limits_title(limits: &[PendingLimit]) -> String {
 }
 
 /// Returns the topic and its settings: `clicks retention.bytes=1024`.
-pub(crate) fn limit_settings(limit: &PendingLimit) -> String {
+pub(crate) fn limit_settings_text(limit: &PendingLimit) -> String {
     let settings: Vec<String> = limit.set.iter().map(|(key, value)| format!("{key}={value}")).collect();
     format!("{} {}", limit.topic, settings.join(" "))
 }
 
 /// Says what a new limit deletes of the records that exist now.
-pub(crate) fn first_check_text(step: &OutlineStep) -> Option<String> {
-    if step.uncounted().next().is_some() {
+pub(crate) fn immediate_loss_text(step: &OutlineStep) -> Option<String> {
+    if step.uncounted_topics().next().is_some() {
         return Some("This cannot be counted until the leaders of all partitions answer.".to_owned());
     }
     let entries = &step.cost.loss.entries;
@@ -84,14 +85,14 @@ pub(crate) fn first_check_text(step: &OutlineStep) -> Option<String> {
 }
 
 /// Returns, for a step that sets limits, the shortest time for which one of its topics then keeps records.
-pub(crate) fn kept_effect(step: &OutlineStep) -> Option<String> {
-    if step.uncounted().next().is_some() {
+pub(crate) fn kept_time_text(step: &OutlineStep) -> Option<String> {
+    if step.uncounted_topics().next().is_some() {
         return Some("not counted yet".to_owned());
     }
     Some(format!("keeps about {}", rough_duration(*step.cost.kept_seconds.values().min()?)))
 }
 
-fn kept_text(limit: &PendingLimit) -> Option<String> {
+fn limit_values_text(limit: &PendingLimit) -> Option<String> {
     let time = limit.value("retention.ms").filter(|ms| *ms >= 0).map(time_limit_text);
     let size = limit.value("retention.bytes").and_then(|size| u64::try_from(size).ok());
     let size = size.map(|size| format!("{} per partition", bytes(size)));
@@ -101,16 +102,15 @@ fn kept_text(limit: &PendingLimit) -> Option<String> {
     }
 }
 
-/// Returns the label of the highest risk, and its tone.
 pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
-    let worst = outline.claim();
-    let mut riskiest = outline.costs().filter(|cost| cost.claim.class() == Class::C);
-    if worst.class() == Class::C && riskiest.all(|cost| cost.is_sole_copy_move) {
-        let (label, tone, _) = ONLY_COPY;
+    let worst = outline.worst_claim();
+    let mut class_c_costs = outline.costs().filter(|cost| cost.claim.class() == Class::C);
+    if worst.class() == Class::C && class_c_costs.all(|cost| cost.is_sole_copy_move) {
+        let (label, tone, _) = MOVES_ONLY_COPY;
         return (label, tone);
     }
     let tone = match worst.class() {
-        Class::A if outline.has(OutlineTask::Check) => return ("Loss not known yet", Tone::Warn),
+        Class::A if outline.has_task(OutlineTask::Check) => return ("Loss not known yet", Tone::Warn),
         Class::A => Tone::Good,
         Class::B => Tone::Warn,
         Class::C => Tone::Danger,
@@ -119,7 +119,7 @@ pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
 }
 
 /// Returns what the route loses, how long it takes, and where the volumes end up.
-pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
+pub(crate) fn total_lines(outline: &Outline) -> Vec<PlanLine> {
     let mut lines = Vec::from_iter(loss_line(outline));
     if let Some(quota) = outline.costs().find_map(|cost| cost.quota) {
         let mut text = format!("Each client id that has no quota of its own, on all topics, to {}.", rate(quota.rate));
@@ -128,64 +128,53 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
         }
         lines.push(line("Slows", Tone::Warn, text));
     }
-    if !outline.spared.is_empty() {
-        lines.push(line("Spares", Tone::Plain, format!("{}.", short_list(&outline.spared, MAX_NAMES))));
+    if !outline.spared_topics.is_empty() {
+        lines.push(line("Spares", Tone::Plain, format!("{}.", short_list(&outline.spared_topics, MAX_NAMES))));
     }
     lines.extend(time_text(outline).map(|text| line("Takes", Tone::Plain, text)));
-    if !outline.ends.is_empty() {
-        let is_bad = |(_, heading): &(_, Heading)| matches!(heading, Heading::Fills { .. });
-        let tone = if outline.ends.iter().any(is_bad) { Tone::Danger } else { Tone::Plain };
-        let all: Vec<String> = outline.ends.iter().map(|(dir, heading)| heading_text(dir, *heading)).collect();
-        let needs_quota = tone == Tone::Danger && outline.has(OutlineTask::Quota);
+    if !outline.usage_afterward.is_empty() {
+        let fills = |(_, heading): &(_, Heading)| matches!(heading, Heading::Fills { .. });
+        let tone = if outline.usage_afterward.iter().any(fills) { Tone::Danger } else { Tone::Plain };
+        let forecasts: Vec<String> =
+            outline.usage_afterward.iter().map(|(dir, heading)| forecast_text(dir, *heading)).collect();
+        let needs_quota = tone == Tone::Danger && outline.has_task(OutlineTask::Quota);
         let condition = if needs_quota { " if the flood continues without the quota. Stop its producers" } else { "" };
-        lines.push(line("Ends", tone, format!("{}{condition}.", enumeration(&all))));
+        lines.push(line("Ends", tone, format!("{}{condition}.", join_with_and(&forecasts))));
     }
     lines
 }
 
 /// Returns the loss that the operator agrees to by confirming the route. It leaves out half-written batches, which
 /// Kafka never acknowledged, and what a limit deletes if that could not be counted, which is confirmed separately.
-fn stored_loss(outline: &Outline) -> LossAccount {
+fn confirmed_loss(outline: &Outline) -> LossAccount {
     let mut counted = outline.clone();
     for limit in counted.steps.iter_mut().filter(|step| step.task == OutlineTask::Limit) {
-        limit.cost.loss.entries.retain(|entry| entry.count.number().is_some());
+        limit.cost.loss.entries.retain(|entry| entry.count.value().is_some());
     }
     let mut loss = counted.loss();
     loss.entries.retain(|entry| entry.state != RecordState::Incomplete);
     loss
 }
 
-/// Sums up what the route loses: the records by topic, largest loss first, then those already lost, then new limits.
+/// Sums up what the route loses: the records by topic, then those already lost, then new limits.
 fn loss_line(outline: &Outline) -> Option<PlanLine> {
-    let mut loss = stored_loss(outline);
-    let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == LossCause::AlreadyLost).collect();
+    let mut loss = confirmed_loss(outline);
+    let already_lost: Vec<_> = loss.entries.extract_if(.., |entry| entry.cause == LossCause::AlreadyLost).collect();
     let mut sentences = Vec::new();
-    let mut by_topic = Vec::from_iter(by_topic(&loss));
-    by_topic.order_by_cached_key(|(_, entries)| {
-        Reverse(Count::total(entries.iter().copied()).number().unwrap_or(u64::MAX))
-    });
-    if !by_topic.is_empty() {
-        let text = |(topic, entries): &(String, Vec<&LossEntry>)| {
-            format!("{} of {topic}", count_text(Count::total(entries.iter().copied())))
-        };
-        let mut parts: Vec<String> = by_topic.iter().take(MAX_NAMES).map(text).collect();
-        let rest: Vec<&LossEntry> = by_topic.iter().skip(MAX_NAMES).flat_map(|(_, entries)| entries).copied().collect();
-        if !rest.is_empty() {
-            let topics = plural((by_topic.len() - MAX_NAMES) as u64, "more topic", "more topics");
-            parts.push(format!("{} of {topics}", count_text(Count::total(rest))));
-        }
-        sentences.push(format!("{}.", capitalized(&enumeration(&parts))));
+    if !loss.entries.is_empty() {
+        sentences.push(records_by_topic_text(&loss));
         sentences.extend(groups_text(&loss));
     }
+    // A log end `may_lag` if it was read from a replica that may lack the newest records of the others.
     if outline.costs().flat_map(|cost| cost.log_ends.values()).any(|end| end.may_lag) {
         sentences.push("If other replicas turn out to have more, krescue asks again.".to_owned());
     }
-    if !gone.is_empty() {
-        let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
-        sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
+    if !already_lost.is_empty() {
+        let topics = short_list(already_lost.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
+        sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&already_lost))));
     }
-    let is_counted = outline.steps.iter().all(|step| step.uncounted().next().is_none());
-    if by_topic.is_empty() && is_counted && outline.limits().any(PendingLimit::deletes_records) {
+    let is_counted = outline.steps.iter().all(|step| step.uncounted_topics().next().is_none());
+    if loss.entries.is_empty() && is_counted && outline.limits().any(PendingLimit::deletes_records) {
         sentences.push("No record is deleted at once.".to_owned());
     }
     sentences.extend(limit_sentences(outline));
@@ -194,7 +183,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         _ if sentences.is_empty() => Tone::Plain,
         _ => Tone::Warn,
     };
-    if outline.has(OutlineTask::Check) {
+    if outline.has_task(OutlineTask::Check) {
         sentences.push("The batches are not checked yet.".to_owned());
     } else if loss.unchecked.contains(&Unchecked::LostWrites) {
         sentences.push("Writes that did not reach the disk may be missing.".to_owned());
@@ -202,6 +191,21 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         sentences.push("No step deletes a valid record.".to_owned());
     }
     (!outline.steps.is_empty()).then(|| line("Loses", tone, sentences.join(" ")))
+}
+
+/// Counts the lost records of the topics that lose the most, and those of all other topics together.
+fn records_by_topic_text(loss: &LossAccount) -> String {
+    let total = |entries: &[&LossEntry]| Count::total(entries.iter().copied());
+    let mut topics = Vec::from_iter(by_topic(loss));
+    topics.order_by_cached_key(|(_, entries)| Reverse(total(entries).value().unwrap_or(u64::MAX)));
+    let others = topics.split_off(topics.len().min(MAX_NAMES));
+    let mut parts: Vec<String> =
+        topics.iter().map(|(topic, entries)| format!("{} of {topic}", count_text(total(entries)))).collect();
+    if !others.is_empty() {
+        let count = count_text(Count::total(others.iter().flat_map(|(_, entries)| entries).copied()));
+        parts.push(format!("{count} of {}", plural(others.len() as u64, "more topic", "more topics")));
+    }
+    format!("{}.", capitalized(&join_with_and(&parts)))
 }
 
 /// Says how little the limited topics keep, and which limits the confirmation leaves open.
@@ -218,10 +222,11 @@ fn limit_sentences(outline: &Outline) -> Vec<String> {
         let kept = rough_duration(*seconds);
         sentences.push(format!("With its new limit, {topic} keeps only about {kept}, and loses all older records."));
     }
-    if limited.len() > usize::from(shortest.is_some()) {
+    let topics_described = usize::from(shortest.is_some());
+    if limited.len() > topics_described {
         sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {}.", names(&limited)));
     }
-    let uncounted: BTreeSet<String> = outline.steps.iter().flat_map(OutlineStep::uncounted).collect();
+    let uncounted: BTreeSet<String> = outline.steps.iter().flat_map(OutlineStep::uncounted_topics).collect();
     if !uncounted.is_empty() {
         let topics = names(&uncounted);
         sentences
@@ -230,7 +235,7 @@ fn limit_sentences(outline: &Outline) -> Vec<String> {
     sentences
 }
 
-fn enumeration(parts: &[String]) -> String {
+fn join_with_and(parts: &[String]) -> String {
     match parts.split_last() {
         Some((last, others @ [_, ..])) => format!("{}, and {last}", others.join(", ")),
         _ => parts.concat(),
@@ -245,13 +250,14 @@ fn by_topic(loss: &LossAccount) -> BTreeMap<String, Vec<&LossEntry>> {
     topics
 }
 
+/// Names the consumer groups that have not read the lost records.
 fn groups_text(loss: &LossAccount) -> Option<String> {
     let mut unread: BTreeMap<&str, u64> = BTreeMap::new();
     for entry in &loss.entries {
         for group in entry.groups.iter().filter(|group| group.effect == GroupEffect::Unread) {
             let from = entry.first_offset.map_or(group.committed, |first| first.max(group.committed));
             let offsets = entry.last_offset.and_then(|last| u64::try_from(last.0 - from.0 + 1).ok());
-            *unread.entry(&group.group).or_default() += offsets.or(entry.count.number()).unwrap_or(0);
+            *unread.entry(&group.group).or_default() += offsets.or(entry.count.value()).unwrap_or(0);
         }
     }
     let is_complete = loss.entries.iter().all(|entry| entry.groups_complete);
@@ -263,6 +269,7 @@ fn groups_text(loss: &LossAccount) -> Option<String> {
     }
 }
 
+/// Says how long it takes until the broker serves, and until a new limit frees space.
 fn time_text(outline: &Outline) -> Option<String> {
     let about = |seconds: u64| {
         if seconds < 60 { "about a minute".to_owned() } else { format!("about {}", rough_duration(seconds)) }
@@ -271,14 +278,14 @@ fn time_text(outline: &Outline) -> Option<String> {
     let freeing = limits.map(|step| step.seconds).max().filter(|seconds| *seconds > 0);
     let freeing = freeing.map(|seconds| format!("Kafka acts on a new limit within {}.", duration(seconds)));
     let start = outline.seconds_until_start().map(|seconds| {
-        let own = if outline.has(OutlineTask::Outside) { ", apart from your own steps" } else { "" };
+        let own = if outline.has_task(OutlineTask::Outside) { ", apart from your own steps" } else { "" };
         format!("{} until the broker serves{own}.", capitalized(&about(seconds)))
     });
     let sentences: Vec<String> = start.into_iter().chain(freeing).collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
-fn heading_text(dir: &Path, heading: Heading) -> String {
+fn forecast_text(dir: &Path, heading: Heading) -> String {
     let dir = dir.display();
     match heading {
         Heading::Stays(percent) => format!("{dir} stays at {percent}%"),
@@ -291,19 +298,20 @@ fn heading_text(dir: &Path, heading: Heading) -> String {
 }
 
 /// Returns a hint as a sentence, and the command that follows it if there is one.
-pub(crate) fn hint_text(hint: &Hint, options: &GlobalOptions) -> (String, Option<CommandLine>) {
+pub(crate) fn hint_text(hint: &RouteHint, options: &GlobalOptions) -> (String, Option<CommandLine>) {
     match hint {
-        Hint::ShorterSegments(saving) => {
+        RouteHint::ShorterSegments(saving) => {
             let setting = format!("segment.ms={}", saving.segment_seconds * 1000);
             let text = format!(
-                "Kafka deletes only whole segments, so {} keeps records after they expire. A segment.ms of {} would save about {}.",
+                "Kafka deletes only whole segments, so {} keeps records after they expire. A segment.ms of {} would \
+                 save about {}.",
                 saving.topic,
                 time_limit_text(i64::try_from(saving.segment_seconds * 1000).unwrap_or(i64::MAX)),
                 bytes(saving.bytes)
             );
             (text, Some(CommandLine::retention().topic(&saving.topic).set(setting).with(options).lasting(true)))
         }
-        Hint::RootReserve { dir, bytes: reserved } => {
+        RouteHint::RootReserve { dir, bytes: reserved } => {
             let text = format!(
                 "The volume of {} reserves {} for root, which would cover the startup. On ext4, tune2fs -m 0 DEVICE \
                  releases it.",
@@ -320,27 +328,26 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
     if !outline.costs().any(|cost| cost.needs_phrase) {
         return Phrase::Yes;
     }
-    let mut loss = stored_loss(outline);
+    let mut loss = confirmed_loss(outline);
     // If the steps delete records themselves, the phrase counts only those, and not what is lost in any case.
     if loss.entries.iter().any(|entry| entry.cause == LossCause::Plan) {
         loss.entries.retain(|entry| entry.cause == LossCause::Plan);
     }
     let topics = by_topic(&loss);
-    let counted = outline.steps.iter().filter(|step| step.uncounted().next().is_none());
+    let counted = outline.steps.iter().filter(|step| step.uncounted_topics().next().is_none());
     let limits = counted.flat_map(|step| &step.cost.limits).filter(|limit| limit.deletes_records());
     let limited: BTreeSet<&str> = limits.map(|limit| limit.topic.as_str()).collect();
     let subject = |names: Vec<&str>| match names.as_slice() {
         [only] if only.len() <= MAX_TYPED_NAME => (*only).to_owned(),
         all => plural(all.len() as u64, "topic", "topics"),
     };
-    let records = Count::total(topics.values().flatten().copied()).number().filter(|count| *count > 0);
+    let records = Count::total(topics.values().flatten().copied()).value().filter(|count| *count > 0);
     Phrase::Exactly(match records {
-        Some(count) if outline.class() == Class::C => {
-            let records = plural(count, "record", "records").replace(',', "");
-            format!("{} {records}", subject(topics.keys().map(String::as_str).collect()))
+        Some(count) if outline.highest_class() == Class::C => {
+            format!("{} {}", subject(topics.keys().map(String::as_str).collect()), typed_records(count))
         }
         _ if !limited.is_empty() => format!("limit {}", subject(limited.into_iter().collect())),
-        _ => format!("run {}", plural(outline.listed().count() as u64, "step", "steps")),
+        _ => format!("run {}", plural(outline.listed_steps().count() as u64, "step", "steps")),
     })
 }
 
@@ -417,11 +424,11 @@ impl RouteFields {
         };
         Some(Self {
             steps: outline.steps.iter().map(step).collect(),
-            open: outline.is_open,
-            class: outline.class(),
+            open: outline.is_open_ended,
+            class: outline.highest_class(),
             loss_account: outline.loss(),
             seconds_until_start: outline.seconds_until_start(),
-            ends: outline.ends.iter().map(end).collect(),
+            ends: outline.usage_afterward.iter().map(end).collect(),
             hints: outline.hints.iter().map(|hint| hint_text(hint, &GlobalOptions::NONE).0).collect(),
         })
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::confirm::Phrase;
 use crate::check::report::StartRisk;
-use crate::check::verdict::{Label, StartVerdict};
+use crate::check::verdict::{StartVerdict, VerdictLabel};
 use crate::plan::preflight::StopVerdict;
 use crate::terms::shell;
 
@@ -45,9 +45,8 @@ pub(crate) struct ServiceOffer {
     pub(crate) refusal: Option<String>,
 }
 
-/// A start or a stop that the operator has confirmed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ServiceOrder {
+pub(crate) struct ConfirmedServiceAction {
     pub(crate) action: ServiceAction,
     /// The command and the verdict that were on screen.
     pub(crate) command: ServiceCommand,
@@ -55,11 +54,11 @@ pub(crate) struct ServiceOrder {
 }
 
 /// Returns what confirms a start. `risk` is that of a start before the scan has ended.
-pub(crate) fn start_phrase(verdict: Label, risk: Option<StartRisk>) -> Phrase {
+pub(crate) fn start_phrase(verdict: VerdictLabel, risk: Option<StartRisk>) -> Phrase {
     match verdict {
-        Label::Start(StartVerdict::SafeToStart | StartVerdict::StartWithCare) => Phrase::Yes,
-        Label::Checking if risk == Some(StartRisk::Nothing) => Phrase::Yes,
-        Label::Checking => Phrase::Exactly("start unchecked".to_owned()),
+        VerdictLabel::Start(StartVerdict::SafeToStart | StartVerdict::StartWithCare) => Phrase::Yes,
+        VerdictLabel::Checking if risk == Some(StartRisk::Nothing) => Phrase::Yes,
+        VerdictLabel::Checking => Phrase::Exactly("start unchecked".to_owned()),
         _ => Phrase::Exactly("start anyway".to_owned()),
     }
 }

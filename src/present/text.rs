@@ -7,7 +7,6 @@ use crate::terms::{Offset, Timestamp};
 
 pub(crate) use crate::format::quantity::{duration_text as duration, percent_of as percent, plural_text as plural};
 
-/// The text for a value that could not be determined.
 pub(crate) const UNKNOWN: &str = "unknown";
 
 /// Returns `bytes` with a binary unit and about three digits: `823 B`, `31.2 GiB`.
@@ -16,11 +15,11 @@ pub fn bytes(bytes: u64) -> String {
 }
 
 /// Returns `done` and `total` in the unit of `total`: `31.2/48.0 GiB`.
-pub(crate) fn bytes_of(done: u64, total: u64) -> String {
+pub(crate) fn bytes_out_of(done: u64, total: u64) -> String {
     let done = bytes(done);
     let total = bytes(total);
     match (done.split_once(' '), total.split_once(' ')) {
-        (Some((number, unit)), Some((_, same))) if unit == same => format!("{number}/{total}"),
+        (Some((number, unit)), Some((_, total_unit))) if unit == total_unit => format!("{number}/{total}"),
         _ => format!("{done}/{total}"),
     }
 }
@@ -106,7 +105,7 @@ pub(crate) fn recent_age(then: Timestamp, now: Timestamp) -> String {
 }
 
 /// Returns how long it is until `then`: `3 h 20 min`; `now` if it has come.
-pub(crate) fn until(then: Timestamp, now: Timestamp) -> String {
+pub(crate) fn time_until(then: Timestamp, now: Timestamp) -> String {
     span(now, then).unwrap_or_else(|| "now".to_owned())
 }
 
@@ -118,11 +117,10 @@ pub(crate) fn span(from: Timestamp, to: Timestamp) -> Option<String> {
 
 /// Returns the first few topic names as a comma-separated list, followed by the number of the others.
 pub(crate) fn topic_list<'a>(topics: impl IntoIterator<Item = &'a str>) -> String {
-    const NAMED: usize = 4;
-    short_list(topics, NAMED)
+    const MAX_NAMES: usize = 4;
+    short_list(topics, MAX_NAMES)
 }
 
-/// Ends a fragment with a period.
 pub(crate) fn with_period(text: &str) -> String {
     format!("{}.", text.trim_end_matches('.'))
 }
@@ -172,8 +170,8 @@ mod tests {
         ] {
             assert_eq!(bytes(number), want);
         }
-        assert_eq!(bytes_of(33_501_470_228, 48 << 30), "31.2/48.0 GiB");
-        assert_eq!(bytes_of(0, 48 << 30), "0 B/48.0 GiB");
+        assert_eq!(bytes_out_of(33_501_470_228, 48 << 30), "31.2/48.0 GiB");
+        assert_eq!(bytes_out_of(0, 48 << 30), "0 B/48.0 GiB");
     }
 
     #[test]

@@ -35,7 +35,6 @@ pub(crate) struct TransactionRow {
     pub(crate) start_offset: Offset,
     /// The timestamp of the producer's last batch.
     pub(crate) last_timestamp: Timestamp,
-    /// The id that a coordinator has for the producer.
     pub(crate) transactional_id: Option<String>,
     pub(crate) state: TransactionState,
     /// Why it has this state, as a phrase.
@@ -45,7 +44,6 @@ pub(crate) struct TransactionRow {
 }
 
 impl TransactionRow {
-    /// Returns the command that prints the records of the transaction.
     pub(crate) fn export_command(&self) -> CommandLine {
         CommandLine::export()
             .target(&self.partition)
@@ -55,7 +53,6 @@ impl TransactionRow {
     }
 }
 
-/// The open transactions of some partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TransactionReport {
     pub(crate) at: Timestamp,
@@ -76,8 +73,8 @@ impl TransactionReport {
 
     /// Checks whether a transaction hangs, or may do so.
     pub(crate) fn has_findings(&self) -> bool {
-        let mut states = self.rows.iter().map(|row| row.state);
-        self.may_miss_topics || !self.unchecked.is_empty() || states.any(|state| state != TransactionState::Active)
+        let is_incomplete = self.may_miss_topics || !self.unchecked.is_empty();
+        is_incomplete || self.rows.iter().any(|row| row.state != TransactionState::Active)
     }
 
     /// Returns the answer in one or two sentences.

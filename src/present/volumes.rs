@@ -1,5 +1,7 @@
 //! The text about the volumes of this host and of the other brokers: what fills them, and how long they last. A
 //! `Pressure` has one volume's usage, growth and forecast. A volume is *served* while the broker writes to it.
+//! It is *exhausted* if it has too little free space for a forecast, and *tight* if it is nearly full or will be full
+//! soon.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +19,7 @@ pub(crate) use crate::plan::volumes::NEARLY_FULL;
 pub(crate) use crate::present::text::UNKNOWN;
 
 /// From this usage on, in percent, a volume is drawn as a warning.
-pub(crate) const FILLING_UP: u64 = 80;
+pub(crate) const WARNING_PERCENT: u64 = 80;
 
 /// The result of a walk over the log dirs, which may still be under way.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -31,24 +33,21 @@ pub struct VolumesFacts {
     pub at: Timestamp,
 }
 
-/// The headings of [`cells`].
 pub(crate) const TITLES: [&str; 8] = ["BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS"];
 
 /// The footnote of the table, which says how to read its numbers.
-pub(crate) const CAVEAT: &str =
+pub(crate) const FOOTNOTE: &str =
     "As reported by the brokers. Log dirs on one file system show the same size. KAFKA counts only segments.";
 
-/// Returns the texts of a log dir's row.
 pub(crate) fn cells(volume: &BrokerVolume) -> [String; 8] {
-    let used = volume.used_percent;
     [
         volume.broker.to_string(),
         volume.dir.clone(),
         state_label(volume).to_owned(),
-        known(volume.total),
-        known(volume.free),
-        used.map_or_else(|| UNKNOWN.to_owned(), |used| format!("{used}%")),
-        known(volume.kafka),
+        bytes_or_unknown(volume.total),
+        bytes_or_unknown(volume.free),
+        volume.used_percent.map_or_else(|| UNKNOWN.to_owned(), |used| format!("{used}%")),
+        bytes_or_unknown(volume.kafka),
         match (volume.state, volume.moving_here) {
             (BrokerDirState::Offline, _) => UNKNOWN.to_owned(),
             (_, 0) => volume.replicas.to_string(),
@@ -64,13 +63,14 @@ pub(crate) fn state_label(volume: &BrokerVolume) -> &'static str {
     }
 }
 
-pub(crate) fn known(bytes: Option<u64>) -> String {
+pub(crate) fn bytes_or_unknown(bytes: Option<u64>) -> String {
     bytes.map_or_else(|| UNKNOWN.to_owned(), text::bytes)
 }
 
 /// Returns what fills a log dir: the bytes and a description of each kind of file.
 pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
     let describe = |kind: UsageKind, files| {
+        // A partition dir is `elsewhere` if a mount or a link puts it on another volume.
         let logs = row.facts.usage.logs.iter().filter(|log| !log.elsewhere);
         let logs = logs.filter(|log| log.kind == kind || log.usage.of(kind).files > 0);
         let dirs: Vec<&str> = logs.map(|log| log.name.as_str()).collect();
@@ -78,7 +78,7 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
     };
     let mut contents = Vec::new();
     for (kind, usage) in row.kinds.kinds() {
-        let preallocated = row.facts.preallocated(|of_log| of_log == kind);
+        let preallocated = row.facts.preallocated(|log_kind| log_kind == kind);
         contents.push((usage.allocated.saturating_sub(preallocated), describe(kind, usage.files)));
     }
     let preallocated = row.facts.preallocated(|_| true);
@@ -89,7 +89,7 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
 }
 
 /// Returns the forecast of a volume and its past trend, a sentence each.
-pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: bool) -> Vec<String> {
+pub(crate) fn growth_sentences(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: bool) -> Vec<String> {
     let current = pressure.filter(|pressure| pressure.is_served).map(|pressure| match pressure.bytes_per_s() {
         0 => "Now: not growing.".to_owned(),
         rate => format!(
@@ -100,26 +100,22 @@ pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: b
     });
     let stopped = is_stopped.then(|| "Now: the broker is stopped, so there is no forecast.".to_owned());
     let now = if row.is_exhausted() { None } else { stopped.or(current) };
-    let rates = row.growth.iter().zip(["10 min", "24 h"]);
-    let rates = rates.map(|(growth, window)| match growth {
+    let rates = row.growth.iter().zip(["10 min", "24 h"]).map(|(growth, window)| match growth {
         Some(growth) => {
             let sign = if growth.bytes_per_s < 0 { "-" } else { "" };
-            let rate = rate(growth.bytes_per_s.unsigned_abs());
-            format!("{sign}{rate} over the last {window}")
+            format!("{sign}{} over the last {window}", rate(growth.bytes_per_s.unsigned_abs()))
         }
         None => format!("unknown over the last {window}"),
     });
     let trend = format!("Trend: {}.", rates.collect::<Vec<_>>().join(", "));
-    let mut known = row.growth.iter().flatten();
-    let is_estimate = known.any(|growth| growth.source == GrowthSource::Segments && growth.bytes_per_s > 0);
+    let mut growths = row.growth.iter().flatten();
+    let is_estimate = growths.any(|growth| growth.source == GrowthSource::Segments && growth.bytes_per_s > 0);
     let caveat = "The trend is estimated from the times of the segments and does not count deletions.";
-    let caveat = is_estimate.then(|| caveat.to_owned());
-    let sentences = [now, Some(trend), caveat];
-    sentences.into_iter().flatten().collect()
+    [now, Some(trend), is_estimate.then(|| caveat.to_owned())].into_iter().flatten().collect()
 }
 
 /// Returns what is rarely needed about a log dir, a sentence each.
-pub(crate) fn details(row: &VolumeRow) -> Vec<String> {
+pub(crate) fn detail_sentences(row: &VolumeRow) -> Vec<String> {
     let balance = row.imbalance.map(|percent| {
         let side = if percent < 0 { "less" } else { "more" };
         format!("This log dir holds {}% {side} data than the average.", percent.unsigned_abs())
@@ -138,9 +134,8 @@ pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
     if let Some(full) = rows.iter().find(|row| row.is_exhausted()) {
         return format!("The volume of {} is full.", full.facts.dir.display());
     }
-    let fullest = rows.iter().filter_map(|row| row.facts.space);
-    let fullest = fullest.map(|space| space.used_percent()).max();
-    let usage = fullest.map_or_else(String::new, |used| format!(" The fullest volume is {used}% full."));
+    let fullest = rows.iter().filter_map(|row| row.facts.space).map(|space| space.used_percent()).max();
+    let usage = fullest.map_or_default(|used| format!(" The fullest volume is {used}% full."));
     match troubled.len() {
         0 => format!("No volume problems in {all}.{usage}"),
         1 => format!("1 of {all} needs attention.{usage}"),
@@ -148,10 +143,11 @@ pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
     }
 }
 
-/// Returns the answer of `volumes --bootstrap`. `unanswered` is the number of brokers that did not answer.
-pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at: u8) -> String {
+/// Returns the answer of `volumes --bootstrap`. `unanswered` is the number of brokers that did not answer. A log
+/// dir counts as full from `full_percent` on.
+pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_percent: u8) -> String {
     let all = text::plural(dirs.len() as u64, "log dir", "log dirs");
-    let troubled = dirs.iter().filter(|dir| dir.needs_attention(full_at)).count();
+    let troubled = dirs.iter().filter(|dir| dir.needs_attention(full_percent)).count();
     let brokers = text::plural(unanswered as u64, "broker", "brokers");
     let missing = (unanswered > 0).then(|| format!("The log dirs of {brokers} are unknown."));
     let nearly_full = dirs.iter().filter(|dir| is_nearly_full(dir)).count();
@@ -165,15 +161,15 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
     };
     let fullest = dirs.iter().filter_map(|dir| Some((dir.used_percent?, dir.broker))).max();
     let usage = fullest.map(|(used, broker)| format!("The fullest is on broker {broker}, at {used}%."));
-    let sentences: Vec<String> = [state, missing, usage].into_iter().flatten().collect();
-    sentences.join(" ")
+    [state, missing, usage].into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
 pub(crate) fn is_nearly_full(dir: &BrokerVolume) -> bool {
     dir.used_percent >= Some(NEARLY_FULL)
 }
 
-/// Formats a projected time no more exactly than it is known: `5 h`.
+/// Formats a projected time no more exactly than it is known: `5 h`. The step is 5 minutes from 20 minutes on, an hour
+/// from 100 minutes, a day from 42 hours, and 10 days from 30 days.
 pub(crate) fn rough_duration(seconds: u64) -> String {
     let nearest = |unit: u64| seconds.saturating_add(unit / 2) / unit;
     match seconds {
@@ -212,37 +208,36 @@ pub(crate) fn outlook_name(outlook: VolumeOutlook) -> &'static str {
 }
 
 /// Returns the state of a volume that is being written. `name` begins the sentence.
-pub(crate) fn filling_state(name: &str, pressure: &Pressure) -> String {
+pub(crate) fn filling_text(name: &str, pressure: &Pressure) -> String {
     match pressure.time_left().filter(|seconds| *seconds > 0 && pressure.is_served) {
         Some(left) => format!("{name} will be full in {} at the current rate.", rough_duration(left)),
-        None => level_text(name, pressure),
+        None => fullness_text(name, pressure),
     }
 }
 
 /// Returns how full a volume is that Kafka does not write, and what filled it.
 pub(crate) fn filled_text(pressure: &Pressure) -> String {
-    with_cause(&level_text(&volume_name(pressure), pressure), pressure)
+    with_cause(&fullness_text(&volume_name(pressure), pressure), pressure)
 }
 
 /// Returns the answer of `volumes` about the worst volume, unless all have room and keep it.
-pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<String> {
+pub(crate) fn worst_volume_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<String> {
     if let Some(dir) = rows.iter().find(|row| row.is_exhausted()).map(|row| &row.facts.dir) {
         let state = format!("The volume of {} is full.", dir.display());
-        return Some(with_cause(&state, volumes.iter().find(|volume| volume.holds(dir))?));
+        return Some(with_cause(&state, volumes.iter().find(|volume| volume.has_dir(dir))?));
     }
     let is_notable = |volume: &&Pressure| {
-        volume.is_nearly_full() || volume.is_served && volume.is_tight() || volume.excess_limits.is_some()
+        volume.is_nearly_full() || (volume.is_served && volume.is_tight()) || volume.excess_limits.is_some()
     };
-    let worst = volumes.iter().filter(is_notable).min_by_key(|volume| volume.rank())?;
-    Some(with_cause(&filling_state(&volume_name(worst), worst), worst))
+    let worst = volumes.iter().filter(is_notable).min_by_key(|volume| volume.severity_key())?;
+    Some(with_cause(&filling_text(&volume_name(worst), worst), worst))
 }
 
 fn volume_name(pressure: &Pressure) -> String {
-    let dir = pressure.dirs.first().map(|dir| dir.display().to_string());
-    format!("The volume of {}", dir.unwrap_or_default())
+    format!("The volume of {}", pressure.dirs.first().map_or_default(|dir| dir.display().to_string()))
 }
 
-fn level_text(name: &str, pressure: &Pressure) -> String {
+fn fullness_text(name: &str, pressure: &Pressure) -> String {
     format!("{name} is {}% full.", pressure.space.used_percent())
 }
 
@@ -256,15 +251,16 @@ pub(crate) fn cause_text(pressure: &Pressure) -> String {
     let fastest = pressure.fastest();
     let used = pressure.space.used();
     let is_notable = |share: &&Share| fastest.is_none_or(|fast| fast.bytes > 0 && share.bytes > 2 * fast.bytes);
-    let part = |share: &Share| percent(share.bytes.min(used), used).unwrap_or(0);
+    let percent_of_used = |share: &Share| percent(share.bytes.min(used), used).unwrap_or(0);
     let largest = pressure.largest().filter(is_notable).map(|share| {
-        let (subject, s) = subject(&share.cause);
-        format!("{subject} hold{s} {}% of the data.", part(share))
+        let (subject, s) = cause_subject(&share.cause);
+        format!("{subject} hold{s} {}% of the data.", percent_of_used(share))
     });
+    // A cause `is_copy` if it is a move or a catch-up, which ends once it has written the `incoming` bytes.
     let fastest = fastest.map(|share| {
-        let (subject, s) = subject(&share.cause);
+        let (subject, s) = cause_subject(&share.cause);
         let rate = rate(share.bytes_per_s);
-        if let count @ 2.. = pressure.growing_topics() {
+        if let count @ 2.. = pressure.growing_topic_count() {
             format!("No single topic is the cause: {count} topics are growing.")
         } else if share.cause.is_copy() {
             let end = if pressure.incoming > pressure.space.free { " and will not fit" } else { "" };
@@ -272,12 +268,11 @@ pub(crate) fn cause_text(pressure: &Pressure) -> String {
         } else if largest.is_some() || share.bytes == 0 {
             format!("{subject} grow{s} by {rate}.")
         } else {
-            format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(share))
+            format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", percent_of_used(share))
         }
     });
-    let copy = pressure.is_filled_by_copy().then(|| "The log cleaner's next copy will not fit.".to_owned());
-    let sentences: Vec<String> = [largest, fastest, copy, limits_text(pressure)].into_iter().flatten().collect();
-    sentences.join(" ")
+    let copy = pressure.is_filled_by_cleaner().then(|| "The log cleaner's next copy will not fit.".to_owned());
+    [largest, fastest, copy, limits_text(pressure)].into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
 /// Says that retention cannot keep the volume from filling, if that is so.
@@ -289,8 +284,8 @@ fn limits_text(pressure: &Pressure) -> Option<String> {
     ))
 }
 
-/// Returns the subject of a sentence, and the ending of its verb.
-fn subject(cause: &UsageCause) -> (String, &'static str) {
+/// Returns the subject of a sentence, and the ending of its verb: `s` for a singular subject.
+fn cause_subject(cause: &UsageCause) -> (String, &'static str) {
     match cause {
         UsageCause::Topic(topic) => (format!("Topic {topic}"), "s"),
         UsageCause::DeadCleaner(topic) => (format!("The log cleaner no longer compacts topic {topic}, which"), "s"),

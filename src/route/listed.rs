@@ -3,7 +3,7 @@
 
 use super::next_step::{NextStep, StepKind};
 use super::relief::{QUESTION_DIVISOR, ReliefSteps};
-use super::{BrokerControl, ClusterChange, ClusterState, RouteAttempts, RouteChoices, RouteStep, SpaceOptions};
+use super::{BrokerControl, ClusterChange, ClusterState, RouteAttempts, RouteChoices, RouteStep, SpaceContext};
 use crate::plan::balance::is_uneven;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList};
@@ -23,63 +23,70 @@ pub(crate) fn best_for_volume(
     let attempts = &RouteAttempts::new();
     let choices = &RouteChoices::default();
     let cluster = ClusterState { brokers, ..ClusterState::default() };
-    let space =
-        SpaceOptions { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
-    let steps = ReliefSteps::while_served(space, std::slice::from_ref(list), Horizon::Lasting);
+    let space = SpaceContext {
+        broker,
+        budgets,
+        cleanups: None,
+        remedy_lists: None,
+        cluster: Some(&cluster),
+        attempts,
+        choices,
+    };
+    let steps = ReliefSteps::for_served_volumes(space, std::slice::from_ref(list), Horizon::Lasting);
     steps.first()?.remedy().cloned()
 }
 
 /// Returns the index of the remedy that frees the target of `list` with the least loss, even if only for a while. It
 /// prefers a harmless one, then a large file that may be needed, then records of the topic that fills the volume, then
-/// a segment roll, and last a shorter retention for all large topics.
+/// a segment roll, and last a shorter retention for all large topics (a *fit*), if those are the volume's problem.
 pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<usize> {
-    let budget = VolumeBudget::of(&list.pressure);
+    let budget = VolumeBudget::of_pressure(&list.pressure);
     let missing = list.target.saturating_sub(list.pending);
-    let worth = budget.least_step().min(missing);
-    let find = |is_wanted: &dyn Fn(&Remedy) -> bool| list.remedies.iter().position(is_wanted);
+    let min_freed = budget.worthwhile_bytes().min(missing);
+    let find = |matches: &dyn Fn(&Remedy) -> bool| list.remedies.iter().position(matches);
     if missing > 0
-        && let Some(harmless) = find(&|row| row.is_harmless() && row.freed >= worth)
+        && let Some(harmless) = find(&|row| row.is_harmless() && row.freed >= min_freed)
     {
         return Some(harmless);
     }
     // Remedies that lose a file or records are recommended only while Kafka is not already freeing space.
     if list.pending == 0 {
-        let large = missing.min(budget.total / QUESTION_DIVISOR);
-        let source = choices.topic.as_deref().or(budget.topic());
-        let is_of_source = |row: &Remedy| source.is_some() && row.topic() == source;
-        let costly = find(&|row| row.may_be_needed() && row.freed >= large)
-            .or_else(|| find(&|row| row.loses_records() && is_of_source(row) && row.freed >= worth))
-            .or_else(|| find(&|row| row.is_roll() && row.topic() == budget.topic()));
+        let min_file_bytes = missing.min(budget.total / QUESTION_DIVISOR);
+        let filling_topic = choices.topic.as_deref().or(budget.flood_topic());
+        let is_of_filling_topic = |row: &Remedy| filling_topic.is_some() && row.topic() == filling_topic;
+        let costly = find(&|row| row.may_be_needed() && row.freed >= min_file_bytes)
+            .or_else(|| find(&|row| row.loses_records() && is_of_filling_topic(row) && row.freed >= min_freed))
+            .or_else(|| find(&|row| row.is_roll() && row.topic() == budget.flood_topic()));
         if costly.is_some() {
             return costly;
         }
     }
     // Shorten all large topics only if the volume is or will soon be nearly full, a topic grows fastest, and no replica
     // is moving away.
-    let is_ordinary = list.pressure.fastest().is_none_or(|share| share.cause.topic().is_some());
-    if !list.pressure.is_tight() || !is_ordinary || list.is_moving_away {
+    let is_filled_by_topic = list.pressure.fastest().is_none_or(|share| share.cause.topic().is_some());
+    if !list.pressure.is_tight() || !is_filled_by_topic || list.is_moving_away {
         return None;
     }
     find(&|row| row.fit().is_some_and(|fit| fit.is_proportionate))
 }
 
-/// Returns the step after a list: its best row, or a wait for Kafka.
-pub(crate) fn after_list(list: &RemedyList) -> RouteStep {
+/// Returns the next step to print below `list`: its best row, a wait for Kafka, or else to choose a row.
+pub(crate) fn step_after_list(list: &RemedyList) -> RouteStep {
     let dir = list.dir.clone();
     if let Some(remedy) = list.best_remedy() {
-        return RouteStep::Relieve(ClusterChange { dir, remedy: remedy.clone() });
+        return RouteStep::ChangeCluster(ClusterChange { dir, remedy: remedy.clone() });
     }
     if list.pending > 0 {
         return StepKind::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }.into();
     }
-    match &list.rolling {
+    match &list.rolling_topic {
         Some(topic) => StepKind::AwaitRoll { topic: topic.clone(), dir, amount: list.target }.into(),
         None => StepKind::ChooseRemedy { has_remedies: !list.remedies.is_empty() }.into(),
     }
 }
 
 /// Returns an optional step for volumes that all have room: to preview a balance, or the deletion of stale files.
-pub(crate) fn tidy_up(report: &VolumeReport, is_stopped: bool) -> Option<NextStep> {
+pub(crate) fn optional_tidy_step(report: &VolumeReport, is_stopped: bool) -> Option<NextStep> {
     if is_uneven(report) {
         return Some(StepKind::PreviewBalance.into());
     }

@@ -44,51 +44,51 @@ pub(crate) enum StepKind {
     RecoverOffline(Option<String>),
     /// Waits for a startup that has begun.
     FollowStartup,
-    /// Something to do about a process that does not serve.
-    Attend(StartupTask),
+    /// Something to do about a broker that is starting or stopping.
+    HandleStartup(StartupTask),
     /// Something to do about replicas that are down or behind.
-    SeeReplicas(ReplicaTask),
+    HandleReplicas(ReplicaTask),
     /// Finds out why the state of the replicas is unknown.
-    SeeWhyUnknown,
+    FindWhyUnknown,
     /// Runs this command again with the login that the broker uses for its peers.
     LogIn(Subcommand),
     /// Frees a volume for which no step was planned yet. Kafka runs no retention in a log dir that it no longer serves.
     FreeSpace { is_served: bool },
     /// Repairs the disk of a log dir that has failed. Kafka may have taken that dir offline.
     RepairDisk { is_offline: bool },
-    /// Restores or keeps a temporary change.
-    SettleSetting,
+    /// Decides about a temporary change of the cluster that is still in effect.
+    RestoreOrKeepSetting,
     /// Follows a startup whose server log reports losses.
-    SeeLosses,
+    ReviewStartupLosses,
     /// Looks at the damage that the list of problems shows.
-    SeeDamage,
+    ReviewDamage,
     /// Runs the check again, after the operator has removed a cause if there is one.
     CheckAgain { has_cause: bool },
     /// The broker is healthy, and a stop would take this many partitions offline.
-    Healthy { only_here: u64 },
+    Healthy { only_in_sync_here: u64 },
     /// There is nothing to do.
     Nothing,
 
     // Steps about this broker's files or configuration.
-    /// Fixes a problem as its finding says, and checks again.
+    /// Fixes a problem, and checks again. The text names the partition, and what the finding advises or reports.
     FixProblem(Box<Problem>),
-    /// Follows the advice of a finding that is a whole step.
+    /// Follows the advice of a finding, which is shown word for word.
     FollowAdvice(Box<Problem>),
-    /// Follows the advice of a diagnosis. The step has its code.
-    CureDiagnosis { advice: String },
+    /// Follows the advice of a diagnosis. The step's `code` is the diagnosis's `advice_code`.
+    FollowDiagnosis { advice: String },
     /// Removes the cause of an error, as its `hints` say.
-    RemoveRefusal { cause: String, hints: Vec<String> },
+    RemoveErrorCause { cause: String, hints: Vec<String> },
     /// Names the Kafka version, without which a plan was refused.
-    NameVersion { cause: String, hints: Vec<String> },
+    SpecifyKafkaVersion { cause: String, hints: Vec<String> },
     /// Removes the cause of the last failure, and then starts the broker with this command.
-    CureThenStart { failure: Box<Problem>, start: Option<String> },
+    FixFailureThenStart { failure: Box<Problem>, start: Option<String> },
     /// Removes the cause of the last failure, and then checks the batches.
-    CureThenCheck(Box<Problem>),
+    FixFailureThenCheck(Box<Problem>),
     /// Runs the check that reads batches, because only that can compare the repairs.
-    FindRepair,
+    ScanForRepair,
     /// Runs the check that reads batches, because nothing has read what the startup will read.
     CheckBatches,
-    /// Reads all segments that may have lost their transaction indexes. That can take hours, so no trial plan does it.
+    /// Reads all segments that may have lost their transaction indexes. That can take hours, so the operator starts it.
     VerifyTransactionIndexes(CommandLine),
     /// Continues a verification that has not read everything.
     ContinueVerification(CommandLine),
@@ -100,22 +100,22 @@ pub(crate) enum StepKind {
     AllowSalvage { partition: String, refusal: String },
     /// Makes the `copy` that a move has left the current replica.
     PutCopyInPlace { partition: TopicPartition, copy: PathBuf, place: PathBuf },
-    /// Changes the broker's configuration after an evacuation.
+    /// Changes the broker's configuration after an evacuation. `keeps_old_disk` says that some partitions have no copy.
     ReplaceLogDir { change: String, keeps_old_disk: bool },
 
-    // Steps about a volume. A `dir` is a log dir on it, and an `amount` is the size of the cleanup that lists the other
-    // ways. Each has a code in `space_code`.
-    /// Enlarges a served volume to `size` bytes, with which it fits for good.
+    // Steps about a volume. A `dir` is a log dir on it. An `amount` is the bytes to free in the `cleanup` command that
+    // the step offers as an alternative. All but the previews get their code from `space_code`.
+    /// Enlarges a served volume to `size` bytes, at which it no longer fills up.
     EnlargeVolume { dir: PathBuf, size: u64, amount: u64, cleaner: Option<CleanerObstacle> },
-    /// Enlarges a volume by the `missing` bytes, because no cleanup frees them. It reserves some for root.
+    /// Enlarges a volume by the `missing` bytes, because no cleanup frees them. Only root can use the `reserved` bytes.
     EnlargeForStart { dir: PathBuf, missing: u64, reserved: u64, obstacle: CleanupObstacle },
     /// Removes the links or snapshots that the sentence `held` names.
-    ReleaseSpace { dir: PathBuf, missing: u64, held: String },
+    ReleaseHeldSpace { dir: PathBuf, missing: u64, held: String },
     /// Removes the links to the files of a cleanup that has freed nothing. The command resumes the cleanup.
     ResumeCleanup { command: String },
     /// Frees the `missing` bytes by hand, because a cleanup would delete records in order to restore others.
     MakeRoomForUndo { path: PathBuf, missing: u64, undo: CommandLine },
-    /// Chooses from a list that the operator has asked for, and that has no best row.
+    /// Chooses among the remedies that the operator has asked to see, because krescue can recommend none of them.
     ChooseRemedy { has_remedies: bool },
     /// Finds out why the best remedy cannot be planned.
     ExplainRefusal { remedy: Box<Remedy>, command: CommandLine },
@@ -130,15 +130,15 @@ pub(crate) enum StepKind {
     /// Stops the broker with this command, because it has taken `dir` offline or holds deleted files on its volume.
     Restart { dir: PathBuf, stop: Option<String>, cause: RestartCause },
     /// Asks about a file that krescue does not recognize.
-    AskOwner { files: Box<Remedy>, now: Timestamp, list: CommandLine },
+    AskAboutUnknownFiles { files: Box<Remedy>, now: Timestamp, list: CommandLine },
     /// Asks about a file that only the operator can delete.
     AskAboutFileInUse { file: FileInUse, dir: PathBuf, amount: u64 },
-    /// Decides about the broker's own dumps or logs, which spares `bytes` of records.
+    /// Decides whether to delete the broker's own dumps or logs, which frees `bytes` without deleting a record.
     DeleteOtherFiles { files: Box<Remedy>, bytes: u64, now: Timestamp, cleanup: CommandLine },
     /// Decides about a backup, which may be the only copy.
-    DeleteIfUnneeded { action: String, dir: PathBuf, amount: u64, command: String },
+    DeleteBackupIfUnneeded { action: String, dir: PathBuf, amount: u64, command: String },
     /// Decides whether a topic with unknown settings may lose records. It may be compacted.
-    NameTopic { topic: String, action: String, arguments: Vec<String> },
+    AskAboutTopic { topic: String, action: String, arguments: Vec<String> },
     /// Waits until Kafka has moved or deleted these `bytes`.
     AwaitFreeing { dir: PathBuf, bytes: u64, within_ms: u64 },
     /// Waits for these `seconds`, after which the writes to `dir` show the effect of the quota.
@@ -152,7 +152,7 @@ pub(crate) enum StepKind {
     /// Waits, because the writes have risen too recently to size a limit by them.
     AwaitSteadyRate { dir: PathBuf },
     /// Waits until the leader of `partition` has removed the segments that it has deleted.
-    AwaitLeaders { partition: TopicPartition, cleanup: CommandLine },
+    AwaitLeaderDeletion { partition: TopicPartition, cleanup: CommandLine },
     /// Previews the moves that even out the log dirs.
     PreviewBalance,
     /// Previews the deletion of the stale files of a stopped broker.
@@ -160,7 +160,7 @@ pub(crate) enum StepKind {
 
     // Steps about other brokers or clients.
     /// Starts brokers that may have the records which these partitions would lose. `give_up` proceeds without them.
-    StartOthers { brokers: Vec<i32>, partitions: Vec<String>, give_up: CommandLine },
+    StartOtherBrokers { brokers: Vec<i32>, partitions: Vec<String>, give_up: CommandLine },
     /// Starts the other voters first, because this one has lost metadata records.
     StartVoters,
     /// Something that the operator of a dedicated controller does.
@@ -168,13 +168,13 @@ pub(crate) enum StepKind {
     /// Waits until one of the `brokers` leads. They have the records that the `partitions` would lose.
     AwaitLeader { brokers: Vec<i32>, partitions: Vec<String>, give_up: CommandLine },
     /// Brings back replicas that may have more than the running ones. `elect` proceeds without them.
-    BringBack { brokers: BTreeSet<i32>, elect: String },
+    BringBackReplicas { brokers: BTreeSet<i32>, elect: String },
     /// Elects no leader while these running brokers do not answer.
     DelayElection { unanswered: Vec<i32> },
     /// Verifies and salvages the leader's replica. `is_here` says that this host has it.
     RepairLeader { leader: i32, is_here: bool, verify: String, salvage: String },
     /// Applies the remedy for a replica's cause. Its broker `may_be_gone` for good.
-    CureReplica { partition: TopicPartition, broker: i32, remedy: &'static str, may_be_gone: bool },
+    FixReplica { partition: TopicPartition, broker: i32, remedy: &'static str, may_be_gone: bool },
     /// Checks this host's broker before it is started.
     CheckStoppedBroker,
     /// Checks a broker that does not answer. `is_here` says that it is this host's.
@@ -192,11 +192,11 @@ pub(crate) enum StepKind {
     /// Restores one temporary change, once the condition `when` holds.
     RestoreSetting { setting: String, when: RestoreCondition, restore: CommandLine },
     /// Keeps a change that was just applied, or restores it later.
-    SettleLater { keeps: bool, command: String },
+    KeepOrRestoreLater { keeps: bool, command: String },
     /// Runs the reports on clients that lost records may have harmed. Each has its reason.
     CheckClients { reasons: Vec<&'static str>, commands: Vec<CommandLine> },
     /// Follows the `advice` about a transaction that hangs.
-    SaveTransaction { partition: TopicPartition, advice: String },
+    ResolveTransaction { partition: TopicPartition, advice: String },
     /// Resets the groups that have committed beyond a cut. The `busy` ones have members.
     ResetGroups { busy: BTreeSet<String>, reset: CommandLine },
     /// Resets the groups that have committed beyond a cut, once the broker is running.
@@ -229,7 +229,7 @@ pub(crate) enum ReplicaTask {
     /// Replicas are down or behind, so that partitions are unavailable.
     BringBack,
     /// A follower does not catch up, for this cause if that is known.
-    Unstick(Option<LagCause>),
+    FixStuckFollower(Option<LagCause>),
     /// The replicas of this broker, or of a peer, are behind.
     WatchLag { is_peer: bool, is_shrinking: bool },
     /// Another broker is down, or else one of its log dirs is.
@@ -250,11 +250,14 @@ pub(crate) enum CleanupObstacle {
     Refused(String),
 }
 
-/// Why a log dir is not freed before the restart.
+/// Why the broker is restarted without freeing the log dir first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RestartCause {
-    HasRoom,
+    /// The offline log dir has room, so it needs only the restart.
+    DirIsOffline,
+    /// The broker still has files of the offline log dir open.
     FilesAreOpen,
+    /// Only moves can free the log dir, and those need a stopped broker.
     NeedsMoves,
     /// The log dir is in use, and the broker keeps deleted files of this size open.
     HoldsDeletedFiles(u64),
@@ -271,14 +274,17 @@ pub(crate) enum Consumers {
 /// What the operator of a dedicated controller does about its quorum.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum QuorumTask {
-    BringBack(Vec<i32>),
-    CheckNetwork {
-        leader: i32,
-    },
+    /// Starts the voters with these ids.
+    StartVoters(Vec<i32>),
+    /// Finds out why this node does not fetch from the `leader`.
+    CheckNetwork { leader: i32 },
     /// Removes the voter whose disk was replaced, and adds it with its new log dir.
-    AddAgain(i32),
+    AddVoterAgain(i32),
+    /// Waits until the node with this id has caught up.
     AwaitCatchUp(i32),
+    /// Waits until the voters have elected a leader.
     AwaitElection,
+    /// Gets access to the leader, which krescue could not ask.
     LogIn,
     /// The quorum works, but partitions refuse writes.
     BringBackBrokers,
@@ -288,8 +294,9 @@ pub(crate) enum QuorumTask {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RestoreCondition {
     VolumesHaveSpace,
-    ProducersAreTamed,
+    ProducersCannotRefill,
     SegmentsAreDeleted,
+    /// The restore may delete records or be refused, so the operator must read its plan first.
     PlanWasRead,
 }
 
@@ -314,7 +321,7 @@ impl StepKind {
                 | Self::AwaitRoll { .. }
                 | Self::AwaitCatchUp { .. }
                 | Self::AwaitSteadyRate { .. }
-                | Self::AwaitLeaders { .. }
+                | Self::AwaitLeaderDeletion { .. }
         )
     }
 
@@ -326,7 +333,7 @@ impl StepKind {
         Some(match self {
             Self::EnlargeVolume { .. }
             | Self::EnlargeForStart { .. }
-            | Self::ReleaseSpace { .. }
+            | Self::ReleaseHeldSpace { .. }
             | Self::ResumeCleanup { .. }
             | Self::MakeRoomForUndo { .. }
             | Self::ChooseRemedy { .. }
@@ -338,11 +345,11 @@ impl StepKind {
             Self::KeepQuota { .. } => "keep_quota",
             Self::Restart { cause: RestartCause::HoldsDeletedFiles(_), .. } => "held_files",
             Self::Restart { .. } => "dir_offline",
-            Self::AskOwner { .. }
+            Self::AskAboutUnknownFiles { .. }
             | Self::AskAboutFileInUse { .. }
             | Self::DeleteOtherFiles { .. }
-            | Self::DeleteIfUnneeded { .. } => NextStep::OTHER_FILES,
-            Self::NameTopic { .. } => "name_topic",
+            | Self::DeleteBackupIfUnneeded { .. } => NextStep::OTHER_FILES,
+            Self::AskAboutTopic { .. } => "name_topic",
             _ => return None,
         })
     }
@@ -376,21 +383,19 @@ impl NextStep {
     }
 
     /// Returns the step that a finding names itself.
-    pub(crate) fn fix(problem: &Problem) -> Self {
-        Self::from(StepKind::FixProblem(Box::new(problem.clone()))).about(problem.finding.code)
+    pub(crate) fn fix_problem(problem: &Problem) -> Self {
+        Self::from(StepKind::FixProblem(Box::new(problem.clone()))).with_finding_code(problem.finding.code)
     }
 
-    /// Returns the advice of a finding as a whole step.
     pub(super) fn follow_advice(problem: &Problem) -> Self {
-        Self::from(StepKind::FollowAdvice(Box::new(problem.clone()))).about(problem.finding.code)
+        Self::from(StepKind::FollowAdvice(Box::new(problem.clone()))).with_finding_code(problem.finding.code)
     }
 
     pub(crate) fn with_code(self, code: &str) -> Self {
         Self { code: Some(code.to_owned()), ..self }
     }
 
-    /// Returns the step with the code of a finding.
-    pub(crate) fn about(self, code: FindingCode) -> Self {
+    pub(crate) fn with_finding_code(self, code: FindingCode) -> Self {
         Self { code: Some(code.name()), ..self }
     }
 
@@ -403,11 +408,10 @@ impl NextStep {
     }
 
     /// Returns the request of a step that changes the running cluster.
-    pub(crate) fn change(&self) -> Option<&AdminRequest> {
+    pub(crate) fn admin_request(&self) -> Option<&AdminRequest> {
         self.plan_command()?.change.as_deref()
     }
 
-    /// Returns the arguments of the step's command, if it is a plan.
     pub(crate) fn arguments(&self) -> Option<&[String]> {
         Some(&self.plan_command()?.arguments)
     }
@@ -418,7 +422,7 @@ impl NextStep {
 
     /// Checks whether a plan depends on the Kafka version, which the operator must name.
     pub(crate) fn asks_for_version(&self) -> bool {
-        matches!(self.kind, StepKind::NameVersion { .. })
+        matches!(self.kind, StepKind::SpecifyKafkaVersion { .. })
     }
 }
 
@@ -427,7 +431,7 @@ impl Diagnosis {
     pub(crate) fn step(&self) -> NextStep {
         let kind = match &self.command {
             Some(command) => StepKind::Plan(command.clone()),
-            None => StepKind::CureDiagnosis { advice: self.advice.clone() },
+            None => StepKind::FollowDiagnosis { advice: self.advice.clone() },
         };
         NextStep::from(kind).with_code(self.advice_code)
     }

@@ -14,25 +14,25 @@ use crate::plan::volumes::{Heading, SegmentSaving};
 use crate::plan::{Class, OnLoss, PendingLimit};
 use crate::terms::{Offset, TopicPartition};
 
-/// The whole way back. Its first step is the next step.
+/// All steps of a route, in words. The first is the next step.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Outline {
     pub(crate) steps: Vec<OutlineStep>,
     /// Whether the result of a step can add others.
-    pub(crate) is_open: bool,
-    /// A log dir on each volume, and where that volume is heading afterwards. It is empty if no volume is at risk.
-    pub(crate) ends: Vec<(PathBuf, Heading)>,
-    pub(crate) hints: Vec<Hint>,
-    /// The topics that the operator has kept from losing records.
-    pub(crate) spared: BTreeSet<String>,
+    pub(crate) is_open_ended: bool,
+    /// A log dir on each volume, and how its usage develops afterwards. It is empty if no volume is at risk.
+    pub(crate) usage_afterward: Vec<(PathBuf, Heading)>,
+    pub(crate) hints: Vec<RouteHint>,
+    /// The topics whose records the operator has chosen to keep.
+    pub(crate) spared_topics: BTreeSet<String>,
     /// The rule of the host's policy that forbids one of the steps.
-    pub(crate) ban: Option<String>,
+    pub(crate) forbidding_rule: Option<String>,
 }
 
-/// One step of an outline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OutlineStep {
     pub(crate) task: OutlineTask,
+    /// The code of the finding or the error that the step is about.
     pub(crate) code: Option<String>,
     /// What it does, as a command: `Start the broker`.
     pub(crate) title: String,
@@ -85,6 +85,7 @@ pub(crate) enum OutlineTask {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct StepCost {
     pub(crate) class: Class,
+    /// What krescue may say about the loss of records.
     pub(crate) claim: LossClaim,
     /// Whether its plan alone would be confirmed by a typed phrase.
     pub(crate) needs_phrase: bool,
@@ -96,16 +97,16 @@ pub(crate) struct StepCost {
     /// The option that it takes for each damaged partition.
     pub(crate) decisions: Vec<(String, OnLoss)>,
     /// The files outside the partitions that it deletes.
-    pub(crate) files: BTreeSet<PathBuf>,
+    pub(crate) deleted_files: BTreeSet<PathBuf>,
     /// The number of oldest segments that it deletes from each partition dir which loses valid records.
-    pub(crate) segments: BTreeMap<PathBuf, usize>,
+    pub(crate) deleted_segments: BTreeMap<PathBuf, usize>,
     pub(crate) limits: Vec<PendingLimit>,
     /// The seconds of records that each topic keeps under its new size limit, as far as that is known.
     pub(crate) kept_seconds: BTreeMap<String, u64>,
     /// Where the partitions of the limited topics ended when their loss was counted.
     pub(crate) log_ends: BTreeMap<TopicPartition, CountedEnd>,
-    /// The records that producers have written to each topic since the confirmed count. Only a recount has them.
-    pub(crate) written: BTreeMap<String, u64>,
+    /// The records written to each topic since the operator confirmed the cost. Only a later check of it fills this in.
+    pub(crate) written_since_count: BTreeMap<String, u64>,
     pub(crate) quota: Option<QuotaRange>,
 }
 
@@ -124,9 +125,9 @@ pub(crate) struct QuotaRange {
     pub(crate) lowest: u64,
 }
 
-/// Something that an expert would try, and that is no step.
+/// An optional tip, which is shown beside the steps.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Hint {
+pub(crate) enum RouteHint {
     /// A topic keeps expired records, because Kafka deletes only whole segments.
     ShorterSegments(SegmentSaving),
     /// The volume of `dir` reserves enough for root to cover the startup.
@@ -134,26 +135,25 @@ pub(crate) enum Hint {
 }
 
 impl Outline {
-    /// Checks whether it says more than the next step does.
+    /// Checks whether the outline says more than the next step does: it has several steps, including a plan or a stop.
     pub(crate) fn has_several_steps(&self) -> bool {
         self.steps.len() > 1 && self.steps.iter().any(|step| step.task.is_plan() || step.task == OutlineTask::Stop)
     }
 
     /// Returns the steps that a list shows. A wait is only the progress of the step before it.
-    pub(crate) fn listed(&self) -> impl Iterator<Item = &OutlineStep> + Clone {
+    pub(crate) fn listed_steps(&self) -> impl Iterator<Item = &OutlineStep> + Clone {
         self.steps.iter().filter(|step| step.task != OutlineTask::Wait)
     }
 
-    pub(crate) fn has(&self, task: OutlineTask) -> bool {
+    pub(crate) fn has_task(&self, task: OutlineTask) -> bool {
         self.steps.iter().any(|step| step.task == task)
     }
 
-    /// Returns the highest risk of its steps.
-    pub(crate) fn class(&self) -> Class {
+    pub(crate) fn highest_class(&self) -> Class {
         self.costs().map(|cost| cost.class).max().unwrap_or(Class::A)
     }
 
-    pub(crate) fn claim(&self) -> LossClaim {
+    pub(crate) fn worst_claim(&self) -> LossClaim {
         LossClaim::worst(self.costs().map(|cost| &cost.claim))
     }
 
@@ -173,25 +173,24 @@ impl Outline {
             let deleted = cost.loss.deleted_by_plan().filter(|entry| entry.last_offset.is_some());
             let deleted: BTreeMap<&str, &LossEntry> = deleted.map(|entry| (entry.partition.as_str(), entry)).collect();
             total.entries.retain(|earlier| {
-                let is_included = deleted.get(earlier.partition.as_str()).is_some_and(|later| covers(later, earlier));
+                let is_included =
+                    deleted.get(earlier.partition.as_str()).is_some_and(|later| covers_range(later, earlier));
                 earlier.cause != LossCause::Plan || !is_included
             });
-            total.merge(cost.lost().cloned());
+            total.merge(cost.data_losses().cloned());
             total.unchecked.extend(&cost.loss.unchecked);
         }
         total
     }
 
-    /// Returns the topics that lose records to free space, by a cleanup or by a limit.
-    pub(crate) fn paying_topics(&self) -> BTreeSet<String> {
+    pub(crate) fn topics_losing_records(&self) -> BTreeSet<String> {
         let cleanups = self.steps.iter().filter(|step| step.task == OutlineTask::Cleanup);
         let deleted = cleanups.flat_map(|step| step.cost.loss.deleted_by_plan());
         let limited = self.limits().filter(|limit| limit.deletes_records());
         deleted.map(topic_of).chain(limited.map(|limit| limit.topic.clone())).collect()
     }
 
-    /// Returns the steps that follow the start of the broker.
-    pub(crate) fn after_start(&self) -> impl Iterator<Item = &OutlineStep> {
+    pub(crate) fn steps_after_start(&self) -> impl Iterator<Item = &OutlineStep> {
         self.steps.iter().skip_while(|step| step.task != OutlineTask::Start).skip(1)
     }
 
@@ -199,22 +198,21 @@ impl Outline {
     pub(crate) fn seconds_until_start(&self) -> Option<u64> {
         let start = self.steps.iter().position(|step| step.task == OutlineTask::Start)?;
         // Kafka acts on a limit while the later steps run.
-        let blocking = self.steps.iter().take(start + 1).filter(|step| step.task != OutlineTask::Limit);
-        Some(blocking.map(|step| step.seconds).sum())
+        let awaited = self.steps.iter().take(start + 1).filter(|step| step.task != OutlineTask::Limit);
+        Some(awaited.map(|step| step.seconds).sum())
     }
 }
 
 impl OutlineStep {
-    /// Returns a step that costs nothing.
     pub(crate) fn new(task: OutlineTask, title: String) -> Self {
         let cost = StepCost::default();
         Self { task, code: None, title, effect: String::new(), seconds: 0, cost, details: Vec::new() }
     }
 
     /// Returns the topics of a limit whose loss could not be counted. No confirmation of a route covers those.
-    pub(crate) fn uncounted(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn uncounted_topics(&self) -> impl Iterator<Item = String> {
         let is_limit = self.task == OutlineTask::Limit;
-        self.cost.lost().filter(move |entry| is_limit && entry.count.number().is_none()).map(topic_of)
+        self.cost.data_losses().filter(move |entry| is_limit && entry.count.value().is_none()).map(topic_of)
     }
 }
 
@@ -228,10 +226,10 @@ impl OutlineTask {
             StepKind::ResetAfterStart(_) => Self::ResetGroups,
             StepKind::Restart { .. } => Self::Stop,
             StepKind::Start(_) | StepKind::StartWithoutConsumers { .. } => Self::Start,
-            // The limit that follows the start takes the place of stopping them.
+            // The outline has a limit after the start, which replaces stopping the producers. So only `then` counts.
             StepKind::StopProducers { then, .. } => Self::of_manual(then),
-            StepKind::FindRepair | StepKind::CheckBatches => Self::Check,
-            StepKind::FollowStartup | StepKind::SeeReplicas(ReplicaTask::WatchLag { .. }) => Self::Wait,
+            StepKind::ScanForRepair | StepKind::CheckBatches => Self::Check,
+            StepKind::FollowStartup | StepKind::HandleReplicas(ReplicaTask::WatchLag { .. }) => Self::Wait,
             _ => Self::Outside,
         }
     }
@@ -251,12 +249,12 @@ impl Default for StepCost {
             is_sole_copy_move: false,
             loss: LossAccount::default(),
             decisions: Vec::new(),
-            files: BTreeSet::new(),
-            segments: BTreeMap::new(),
+            deleted_files: BTreeSet::new(),
+            deleted_segments: BTreeMap::new(),
             limits: Vec::new(),
             kept_seconds: BTreeMap::new(),
             log_ends: BTreeMap::new(),
-            written: BTreeMap::new(),
+            written_since_count: BTreeMap::new(),
             quota: None,
         }
     }
@@ -270,7 +268,7 @@ impl StepCost {
     }
 
     /// Returns the entries by which the cluster may lose records.
-    pub(crate) fn lost(&self) -> impl Iterator<Item = &LossEntry> + Clone {
+    pub(crate) fn data_losses(&self) -> impl Iterator<Item = &LossEntry> + Clone {
         self.loss.entries.iter().filter(|entry| entry.is_data_loss())
     }
 }
@@ -284,7 +282,7 @@ pub(crate) fn topic_of(entry: &LossEntry) -> String {
 }
 
 /// Checks whether the range of `outer` includes that of `entry`. An unknown offset includes every other.
-pub(crate) fn covers(outer: &LossEntry, entry: &LossEntry) -> bool {
+pub(crate) fn covers_range(outer: &LossEntry, entry: &LossEntry) -> bool {
     let begins_in = outer.first_offset.is_none_or(|first| entry.first_offset >= Some(first));
     let ends_in = outer.last_offset.is_none_or(|last| entry.last_offset.is_some_and(|own| own <= last));
     outer.partition == entry.partition && begins_in && ends_in

@@ -7,9 +7,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::broker_check::visible;
-use super::input::{decode_properties, parse_leniently, read_existing};
-use super::provider::{self, OnHost, Providers};
+use super::broker_check::reveal_hidden;
+use super::input::{decode_properties, parse_properties_leniently, read_required_file};
+use super::provider::{self, ConfigProviders, HostPathFn};
 use super::{SettingSource, SettingsError, Sourced};
 use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
@@ -20,9 +20,9 @@ const DEFAULT_PRODUCER_ID_EXPIRATION_MS: i64 = 86_400_000;
 
 /// What a broker's config providers can read.
 pub(crate) struct ProviderEnvironment<'a> {
-    /// Returns one of its variables, as far as those are known.
-    pub(crate) variable: &'a dyn Fn(&str) -> Option<String>,
-    pub(crate) on_host: OnHost<'a>,
+    /// Returns one of the broker's environment variables, as far as those are known.
+    pub(crate) get_variable: &'a dyn Fn(&str) -> Option<String>,
+    pub(crate) to_host_path: HostPathFn<'a>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,8 +37,7 @@ pub(crate) struct BrokerConfig {
     pub node_id: Option<Sourced<i32>>,
     /// `process.roles`; `None` for ZooKeeper mode.
     pub process_roles: Option<String>,
-    /// The broker's defaults for its logs.
-    pub log_config: RecoveryConfig,
+    pub log_defaults: RecoveryConfig,
     pub producer_id_expiration_ms: Sourced<i64>,
     pub recovery_threads: Option<Sourced<i32>>,
     /// `cordoned.log.dirs` (4.3), a list or `*`.
@@ -52,31 +51,29 @@ impl BrokerConfig {
     /// Reads `path` and applies `overrides`, the `--override KEY=VALUE` arguments of the broker. Relative log dirs are
     /// resolved against `cwd`, the broker's working directory.
     ///
-    /// # Errors
-    ///
     /// Fails if the file is missing or invalid, Kafka would reject a value, or no log dir is set.
-    pub(crate) fn read_in(
+    pub(crate) fn read(
         path: &Path,
         overrides: &[(String, String)],
         cwd: &Path,
         environment: &ProviderEnvironment<'_>,
     ) -> Result<Self, SettingsError> {
-        let file = &decode_properties(path, &read_existing(path)?)?;
-        Self::of_values(&Values { path, file, overrides, cwd, environment, is_lenient: false })
+        let file = &decode_properties(path, &read_required_file(path)?)?;
+        Self::parse(&RawConfig { path, file, overrides, cwd, environment, is_lenient: false })
     }
 
-    /// Reads like [`BrokerConfig::read_in`], but a value that Kafka rejects counts as not set.
+    /// Reads like [`BrokerConfig::read`], but a value that Kafka rejects counts as not set.
     ///
     /// The result is for finding and reporting problems, never for planning a recovery. If `log.dirs` is empty, so is
     /// [`BrokerConfig::log_dirs`], with [`SettingSource::Default`] as its source.
-    pub(crate) fn read_leniently_in(
+    pub(crate) fn read_leniently(
         path: &Path,
         overrides: &[(String, String)],
         cwd: &Path,
         environment: &ProviderEnvironment<'_>,
     ) -> Result<Self, SettingsError> {
-        let file = &parse_leniently(&read_existing(path)?).0;
-        Self::of_values(&Values { path, file, overrides, cwd, environment, is_lenient: true })
+        let file = &parse_properties_leniently(&read_required_file(path)?).0;
+        Self::parse(&RawConfig { path, file, overrides, cwd, environment, is_lenient: true })
     }
 
     pub(crate) fn setting(&self, key: &str) -> Option<&str> {
@@ -84,7 +81,7 @@ impl BrokerConfig {
     }
 
     /// Returns the entries of a comma-separated setting, trimmed and without the empty ones.
-    pub(crate) fn list(&self, key: &str) -> Vec<&str> {
+    pub(crate) fn setting_list(&self, key: &str) -> Vec<&str> {
         let entries = self.setting(key).unwrap_or_default().split(',');
         entries.map(str::trim).filter(|entry| !entry.is_empty()).collect()
     }
@@ -93,7 +90,7 @@ impl BrokerConfig {
         self.setting(key).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     }
 
-    pub(crate) fn id(&self) -> Option<i32> {
+    pub(crate) fn node_id(&self) -> Option<i32> {
         self.node_id.as_ref().map(|id| id.value)
     }
 
@@ -102,7 +99,7 @@ impl BrokerConfig {
     }
 
     /// Returns the log dirs and then the metadata dir, which may be one of them.
-    pub(crate) fn all_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+    pub(crate) fn log_and_metadata_dirs(&self) -> impl Iterator<Item = &PathBuf> {
         self.log_dirs.value.iter().chain(self.metadata_dir())
     }
 
@@ -112,48 +109,49 @@ impl BrokerConfig {
         roles.is_empty() && self.properties.contains_key("zookeeper.connect")
     }
 
-    fn of_values(values: &Values<'_>) -> Result<Self, SettingsError> {
-        let log_dirs = values.log_dirs()?;
-        let metadata_log_dir = match values.text("metadata.log.dir") {
-            Some(dir) => Some(dir.map(|dir| values.cwd.join(dir))),
+    fn parse(raw: &RawConfig<'_>) -> Result<Self, SettingsError> {
+        let log_dirs = raw.log_dirs()?;
+        let metadata_log_dir = match raw.text("metadata.log.dir") {
+            Some(dir) => Some(dir.map(|dir| raw.cwd.join(dir))),
             None => log_dirs.value.first().map(|dir| Sourced::new(dir.clone(), log_dirs.source.clone())),
         };
         let defaults = RecoveryConfig::default();
         let number = |key, at_least, default| -> Result<i32, SettingsError> {
-            Ok(values.number(key, at_least)?.map_or(default, |found| found.value))
+            Ok(raw.number(key, at_least)?.map_or(default, |found| found.value))
         };
-        let policy = values.text("log.cleanup.policy");
-        let log_config = RecoveryConfig {
+        let policy = raw.text("log.cleanup.policy");
+        // The numbers are the minimums that Kafka accepts.
+        let log_defaults = RecoveryConfig {
             index_interval_bytes: number("log.index.interval.bytes", 0, defaults.index_interval_bytes)?,
             segment_index_bytes: number("log.index.size.max.bytes", 4, defaults.segment_index_bytes)?,
             segment_bytes: number("log.segment.bytes", 14, defaults.segment_bytes)?,
-            preallocate: values.boolean("log.preallocate")?.unwrap_or(defaults.preallocate),
+            preallocate: raw.boolean("log.preallocate")?.unwrap_or(defaults.preallocate),
             compact: policy.map_or(defaults.compact, |policy| RecoveryConfig::is_compact(&policy.value)),
         };
-        let if_resolved = |key| {
+        let number_if_resolved = |key| {
             // A placeholder that krescue cannot resolve counts as not set, because no plan depends on these keys.
-            if values.text(key).is_some_and(|text| text.value.contains("${")) {
+            if raw.text(key).is_some_and(|text| text.value.contains("${")) {
                 return Ok(None);
             }
-            values.number(key, i32::MIN)
+            raw.number(key, i32::MIN)
         };
-        let node_id = match if_resolved("node.id")? {
+        let node_id = match number_if_resolved("node.id")? {
             Some(id) => Some(id),
-            None => if_resolved("broker.id")?,
+            None => number_if_resolved("broker.id")?,
         };
         let mut config = Self {
-            path: Some(values.path.to_owned()),
+            path: Some(raw.path.to_owned()),
             log_dirs,
             metadata_log_dir,
             node_id,
-            process_roles: values.text("process.roles").map(|roles| roles.value),
-            log_config,
-            producer_id_expiration_ms: values
+            process_roles: raw.text("process.roles").map(|roles| roles.value),
+            log_defaults,
+            producer_id_expiration_ms: raw
                 .number("producer.id.expiration.ms", 1)?
                 .map_or_else(default_expiration, |ms| ms.map(i64::from)),
-            recovery_threads: if_resolved("num.recovery.threads.per.data.dir")?,
-            cordoned_log_dirs: values.text("cordoned.log.dirs").map(|dirs| dirs.value),
-            properties: values.all(),
+            recovery_threads: number_if_resolved("num.recovery.threads.per.data.dir")?,
+            cordoned_log_dirs: raw.text("cordoned.log.dirs").map(|dirs| dirs.value),
+            properties: raw.all_values(),
         };
         if config.uses_zookeeper() {
             config.metadata_log_dir = None;
@@ -162,14 +160,14 @@ impl BrokerConfig {
     }
 
     /// Returns Kafka's defaults with the given log dirs, for a run without `server.properties`.
-    pub(crate) fn of_log_dirs(log_dirs: Sourced<Vec<PathBuf>>) -> Self {
+    pub(crate) fn default_with_log_dirs(log_dirs: Sourced<Vec<PathBuf>>) -> Self {
         Self {
             path: None,
             log_dirs,
             metadata_log_dir: None,
             node_id: None,
             process_roles: None,
-            log_config: RecoveryConfig::default(),
+            log_defaults: RecoveryConfig::default(),
             producer_id_expiration_ms: default_expiration(),
             recovery_threads: None,
             cordoned_log_dirs: None,
@@ -183,16 +181,17 @@ fn default_expiration() -> Sourced<i64> {
 }
 
 /// Splits a comma-separated list as Kafka does: entries are trimmed, and empty ones are dropped.
-pub(super) fn split_list(text: &str) -> Vec<PathBuf> {
-    text.split(',').map(trim).filter(|entry| !entry.is_empty()).map(PathBuf::from).collect()
+pub(super) fn split_paths(text: &str) -> Vec<PathBuf> {
+    text.split(',').map(java_trim).filter(|entry| !entry.is_empty()).map(PathBuf::from).collect()
 }
 
 /// Trims as Java's `String.trim` does: it removes control characters but keeps Unicode spaces.
-pub(super) fn trim(text: &str) -> &str {
+pub(super) fn java_trim(text: &str) -> &str {
     text.trim_matches(|character| character <= ' ')
 }
 
-struct Values<'a> {
+/// The file and the overrides of a broker, from which single values are parsed.
+struct RawConfig<'a> {
     path: &'a Path,
     file: &'a Properties,
     overrides: &'a [(String, String)],
@@ -202,55 +201,55 @@ struct Values<'a> {
     is_lenient: bool,
 }
 
-impl Values<'_> {
+impl RawConfig<'_> {
     /// Returns the value of `key`, trimmed as `ConfigDef` does. A placeholder stays if krescue cannot resolve it.
     fn text(&self, key: &str) -> Option<Sourced<String>> {
-        let written = self.written(key)?;
+        let written = self.unresolved_text(key)?;
         let resolved = self.resolve(key, &written).ok();
         Some(written.map(|value| resolved.unwrap_or(value)))
     }
 
     fn resolve(&self, key: &str, written: &Sourced<String>) -> Result<String, SettingsError> {
-        let providers = Providers {
-            setting: &|key| Some(self.written(key)?.value),
-            variable: self.environment.variable,
-            read: &|path| provider::read(&(self.environment.on_host)(path)),
+        let providers = ConfigProviders {
+            get_setting: &|key| Some(self.unresolved_text(key)?.value),
+            get_variable: self.environment.get_variable,
+            read_file: &|path| provider::read_regular_file(&(self.environment.to_host_path)(path)),
             cwd: Some(self.cwd),
         };
         let resolved = providers.resolve(key, &written.value, &written.source)?;
-        Ok(trim(&resolved).to_owned())
+        Ok(java_trim(&resolved).to_owned())
     }
 
     /// Builds the error for an invalid value. It never shows a secret, or a value from a config provider.
-    fn invalid(&self, key: &str, text: Sourced<String>, cause: String) -> SettingsError {
-        let written = self.written(key).unwrap_or(text);
+    fn invalid_value(&self, key: &str, text: Sourced<String>, cause: String) -> SettingsError {
+        let written = self.unresolved_text(key).unwrap_or(text);
         if let Err(unresolved) = self.resolve(key, &written) {
             return unresolved;
         }
-        let value = if may_hold_secret(&written.value) { "[hidden]".to_owned() } else { visible(&written.value) };
+        let value = if may_hold_secret(&written.value) { "[hidden]".to_owned() } else { reveal_hidden(&written.value) };
         SettingsError::Value { key: key.to_owned(), value, origin: Box::new(written.source), cause }
     }
 
     /// Returns the trimmed value of `key` with its placeholders.
-    fn written(&self, key: &str) -> Option<Sourced<String>> {
+    fn unresolved_text(&self, key: &str) -> Option<Sourced<String>> {
         if let Some((_, value)) = self.overrides.iter().rev().find(|(name, _)| name == key) {
             let how = format!("--override {key} of the broker's command line");
-            return Some(Sourced::new(trim(value).to_owned(), SettingSource::Detected { how }));
+            return Some(Sourced::new(java_trim(value).to_owned(), SettingSource::Detected { how }));
         }
         let found = self.file.property(key)?;
         let source = SettingSource::File { path: self.path.to_owned(), key: key.to_owned(), line: found.line };
-        Some(Sourced::new(trim(&found.value).to_owned(), source))
+        Some(Sourced::new(java_trim(&found.value).to_owned(), source))
     }
 
-    /// Returns all values by key, trimmed.
-    fn all(&self) -> BTreeMap<String, String> {
+    /// Returns all values by key. The placeholders of a secret stay, so that no provider is asked for it.
+    fn all_values(&self) -> BTreeMap<String, String> {
         let file = self.file.entries.iter().map(|entry| (entry.key.as_str(), entry.value.as_str()));
         let overrides = self.overrides.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         file.chain(overrides)
             .map(|(key, value)| {
-                let is_indirect = value.contains("${") && !may_hold_secret(key);
-                let resolved = is_indirect.then(|| self.text(key)).flatten();
-                (key.to_owned(), resolved.map_or_else(|| trim(value).to_owned(), |setting| setting.value))
+                let needs_provider = value.contains("${") && !may_hold_secret(key);
+                let resolved = if needs_provider { self.text(key) } else { None };
+                (key.to_owned(), resolved.map_or_else(|| java_trim(value).to_owned(), |setting| setting.value))
             })
             .collect()
     }
@@ -259,10 +258,10 @@ impl Values<'_> {
     fn log_dirs(&self) -> Result<Sourced<Vec<PathBuf>>, SettingsError> {
         let found = self.text("log.dirs").or_else(|| self.text("log.dir"));
         let list = found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), SettingSource::Default));
-        let mut dirs = list.map(|list| split_list(&list).iter().map(|dir| self.cwd.join(dir)).collect::<Vec<_>>());
+        let mut dirs = list.map(|list| split_paths(&list).iter().map(|dir| self.cwd.join(dir)).collect::<Vec<_>>());
         if self.is_lenient {
-            let mut seen = std::collections::BTreeSet::new();
-            dirs.value.retain(|dir| seen.insert(dir.clone()));
+            let mut distinct = std::collections::BTreeSet::new();
+            dirs.value.retain(|dir| distinct.insert(dir.clone()));
             if dirs.value.is_empty() {
                 dirs.source = SettingSource::Default;
             }
@@ -279,7 +278,7 @@ impl Values<'_> {
         match text.value.parse() {
             Ok(value) if value >= at_least => Ok(Some(Sourced::new(value, text.source))),
             _ if self.is_lenient => Ok(None),
-            _ => Err(self.invalid(key, text, format!("expected a whole number from {at_least} to {}", i32::MAX))),
+            _ => Err(self.invalid_value(key, text, format!("expected a whole number from {at_least} to {}", i32::MAX))),
         }
     }
 
@@ -290,7 +289,7 @@ impl Values<'_> {
         match text.value.to_ascii_lowercase().parse() {
             Ok(value) => Ok(Some(value)),
             _ if self.is_lenient => Ok(None),
-            _ => Err(self.invalid(key, text, "expected true or false".to_owned())),
+            _ => Err(self.invalid_value(key, text, "expected true or false".to_owned())),
         }
     }
 }
@@ -300,13 +299,13 @@ mod tests {
     use super::*;
 
     const OWN: ProviderEnvironment<'_> =
-        ProviderEnvironment { variable: &provider::own_variable, on_host: &Path::to_owned };
+        ProviderEnvironment { get_variable: &provider::own_env_variable, to_host_path: &Path::to_owned };
 
     fn read(text: &str) -> Result<BrokerConfig, SettingsError> {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("server.properties");
         std::fs::write(&path, text).unwrap();
-        BrokerConfig::read_in(&path, &[], Path::new("/opt/kafka"), &OWN)
+        BrokerConfig::read(&path, &[], Path::new("/opt/kafka"), &OWN)
     }
 
     #[test]
@@ -336,7 +335,7 @@ mod tests {
         )
         .unwrap();
         assert_eq!(
-            config.log_config,
+            config.log_defaults,
             RecoveryConfig {
                 index_interval_bytes: 1024,
                 segment_index_bytes: 8192,
@@ -371,7 +370,7 @@ mod tests {
         let path = dir.path().join("server.properties");
         std::fs::write(&path, "log.dirs=/a\n").unwrap();
         let overrides = [("log.dirs".to_owned(), "/b".to_owned())];
-        let config = BrokerConfig::read_in(&path, &overrides, Path::new("/"), &OWN).unwrap();
+        let config = BrokerConfig::read(&path, &overrides, Path::new("/"), &OWN).unwrap();
         assert_eq!(config.log_dirs.value, [Path::new("/b")]);
     }
 }

@@ -11,17 +11,17 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::broker::trim;
+use super::broker::java_trim;
 use super::client::mapped_protocol;
-use super::input::read_settings_file;
-use super::provider::{PlaceholderError, Providers, replace};
+use super::input::read_properties_bytes;
+use super::provider::{ConfigProviders, PlaceholderError, replace_placeholders};
 use super::{BrokerConfig, SettingSource, SettingsError, decode_properties};
 use crate::format::properties::{Properties, Property};
 
 const PLAINTEXT: &str = "PLAINTEXT";
 pub(super) const PROTOCOLS: [&str; 4] = [PLAINTEXT, "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
-/// The TLS settings of a client. A listener's prefix overrides each by itself.
+/// The TLS settings of a client. Each of them can be overridden with a listener's prefix.
 const TLS_KEYS: [&str; 10] = [
     "ssl.enabled.protocols",
     "ssl.endpoint.identification.algorithm",
@@ -73,15 +73,15 @@ pub(crate) fn is_requested() -> bool {
 }
 
 /// Checks whether krescue's own setting `broker.login` turns the broker's login on for every run.
-pub(crate) fn is_remembered() -> bool {
+pub(crate) fn is_on_by_setting() -> bool {
     // Unit tests must not depend on the settings of the machine.
-    static IS_ON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && super::session::is_on("broker.login"));
+    static IS_ON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && super::session::is_setting_on("broker.login"));
     *IS_ON
 }
 
 /// The nodes that a broker or a controller connects to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Peers {
+pub(crate) enum PeerKind {
     Brokers,
     Controllers,
 }
@@ -97,14 +97,14 @@ pub(crate) struct PeerListener {
 }
 
 impl PeerListener {
-    pub(crate) fn of(broker: &BrokerConfig, peers: Peers) -> Self {
+    pub(crate) fn for_peers(broker: &BrokerConfig, peers: PeerKind) -> Self {
         let setting = |key: &str| broker.setting(key).filter(|text| !text.is_empty());
         let (name, mechanism) = match peers {
-            Peers::Brokers => (
+            PeerKind::Brokers => (
                 setting("inter.broker.listener.name").or_else(|| setting("security.inter.broker.protocol")),
                 setting("sasl.mechanism.inter.broker.protocol"),
             ),
-            Peers::Controllers => (
+            PeerKind::Controllers => (
                 setting("controller.listener.names").and_then(|names| names.split(',').next()),
                 setting("sasl.mechanism.controller.protocol"),
             ),
@@ -119,11 +119,11 @@ impl PeerListener {
     }
 
     fn prefix(&self) -> String {
-        prefix_of(&self.name)
+        listener_prefix(&self.name)
     }
 }
 
-fn prefix_of(listener: &str) -> String {
+fn listener_prefix(listener: &str) -> String {
     format!("listener.name.{}.", listener.to_ascii_lowercase())
 }
 
@@ -136,8 +136,9 @@ fn protocol_of(broker: &BrokerConfig, listener: &str) -> String {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ListenerRole {
-    /// The node has no such listener, and only connects to it.
-    OfControllers,
+    /// The controllers have this listener, and the node only connects to it.
+    RemoteController,
+    /// Any listener of this node other than the inter-broker one.
     Own,
     InterBroker,
 }
@@ -149,50 +150,52 @@ pub(crate) struct SecuredListener {
     pub(crate) role: ListenerRole,
     pub(crate) has_tls: bool,
     /// The SASL mechanisms that need a JAAS entry.
-    pub(crate) mechanisms: BTreeSet<String>,
+    pub(crate) sasl_mechanisms: BTreeSet<String>,
 }
 
 impl SecuredListener {
     /// Returns the node's listeners with TLS or SASL, including a controller listener that it only connects to.
-    pub(crate) fn all(broker: &BrokerConfig) -> Vec<Self> {
+    pub(crate) fn all_of(broker: &BrokerConfig) -> Vec<Self> {
         let entries = broker.setting("listeners").unwrap_or_default().split(',');
-        let own: Vec<_> =
+        let names: Vec<_> =
             entries.filter_map(|entry| Some(entry.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
-        let to_brokers = PeerListener::of(broker, Peers::Brokers);
-        let to_controllers = PeerListener::of(broker, Peers::Controllers);
+        let to_brokers = PeerListener::for_peers(broker, PeerKind::Brokers);
+        let to_controllers = PeerListener::for_peers(broker, PeerKind::Controllers);
         let has_controllers = !broker.uses_zookeeper() && broker.setting("controller.listener.names").is_some();
-        let remote = (has_controllers && !own.contains(&to_controllers.name)).then_some(&to_controllers.name);
+        let has_remote_controllers = has_controllers && !names.contains(&to_controllers.name);
 
         let listener = |name: &String| {
-            let role = if !own.contains(name) {
-                ListenerRole::OfControllers
+            let role = if !names.contains(name) {
+                ListenerRole::RemoteController
             } else if *name == to_brokers.name {
                 ListenerRole::InterBroker
             } else {
                 ListenerRole::Own
             };
-            let mut mechanisms = BTreeSet::new();
+            let mut sasl_mechanisms = BTreeSet::new();
             let protocol = protocol_of(broker, name);
-            if protocol.starts_with("SASL") && role != ListenerRole::OfControllers {
-                let enabled = broker.setting(&format!("{}sasl.enabled.mechanisms", prefix_of(name)));
+            let has_sasl = protocol.starts_with("SASL");
+            if has_sasl && role != ListenerRole::RemoteController {
+                let enabled = broker.setting(&format!("{}sasl.enabled.mechanisms", listener_prefix(name)));
                 let enabled =
-                    enabled.or(broker.setting("sasl.enabled.mechanisms")).unwrap_or("GSSAPI").split(',').map(trim);
-                mechanisms.extend(enabled.filter(|mechanism| !mechanism.is_empty()).map(str::to_owned));
+                    enabled.or(broker.setting("sasl.enabled.mechanisms")).unwrap_or("GSSAPI").split(',').map(java_trim);
+                sasl_mechanisms.extend(enabled.filter(|mechanism| !mechanism.is_empty()).map(str::to_owned));
             }
-            if protocol.starts_with("SASL") && has_controllers && *name == to_controllers.name {
-                mechanisms.insert(to_controllers.mechanism.clone());
+            if has_sasl && has_controllers && *name == to_controllers.name {
+                sasl_mechanisms.insert(to_controllers.mechanism.clone());
             }
-            Self { name: name.clone(), role, has_tls: protocol.ends_with("SSL"), mechanisms }
+            Self { name: name.clone(), role, has_tls: protocol.ends_with("SSL"), sasl_mechanisms }
         };
-        own.iter()
-            .chain(remote)
+        names
+            .iter()
+            .chain(has_remote_controllers.then_some(&to_controllers.name))
             .map(listener)
-            .filter(|listener| listener.has_tls || !listener.mechanisms.is_empty())
+            .filter(|listener| listener.has_tls || !listener.sasl_mechanisms.is_empty())
             .collect()
     }
 
-    pub(crate) fn prefix(&self) -> String {
-        prefix_of(&self.name)
+    pub(crate) fn key_prefix(&self) -> String {
+        listener_prefix(&self.name)
     }
 }
 
@@ -201,53 +204,54 @@ impl SecuredListener {
 pub(crate) struct ListenerSettings {
     pub(crate) values: Properties,
     /// Each key as the configuration spells it, and its line.
-    pub(crate) origins: BTreeMap<String, (String, usize)>,
+    pub(crate) written_keys: BTreeMap<String, (String, usize)>,
 }
 
 /// What a broker's JVM reads its login from.
 pub(crate) struct LoginSources<'a> {
     pub(crate) config_path: &'a Path,
-    pub(crate) config: &'a [u8],
+    pub(crate) config_bytes: &'a [u8],
     pub(crate) overrides: &'a [(String, String)],
     /// The broker's environment. That of krescue must not reach a configuration that another user can write.
     pub(crate) variables: &'a BTreeMap<String, String>,
     /// Opens a file by the broker's path of it, which may be relative.
-    pub(crate) open: &'a dyn Fn(&Path) -> io::Result<File>,
+    pub(crate) open_file: &'a dyn Fn(&Path) -> io::Result<File>,
 }
 
 impl LoginSources<'_> {
     /// Returns the properties of a client that connects to `listener` as the broker does.
     pub(crate) fn client_properties(&self, listener: &PeerListener) -> Result<Properties, SettingsError> {
-        let config = self.settings()?;
-        let of_listener = listener.prefix();
-        let of_mechanism = format!("{of_listener}{}.", listener.mechanism.to_ascii_lowercase());
+        let config = self.file_and_overrides()?;
+        let prefix = listener.prefix();
+        let mechanism_prefix = format!("{prefix}{}.", listener.mechanism.to_ascii_lowercase());
         let find = |key: &str, prefixes: &[&str]| {
             prefixes.iter().find_map(|prefix| config.property(&format!("{prefix}{key}")))
         };
 
-        let mut wanted: Vec<(&str, Vec<&str>)> = Vec::new();
+        // Each key is looked up with its prefixes in turn, the most specific one first.
+        let mut keys_with_prefixes: Vec<(&str, Vec<&str>)> = Vec::new();
         if matches!(listener.protocol.as_str(), "SSL" | "SASL_SSL") {
-            let factory = find("ssl.engine.factory.class", &[&of_listener, ""]);
-            if let Some(class) = factory
-                .filter(|class| !matches!(trim(&class.value).rsplit('.').next(), Some("" | "DefaultSslEngineFactory")))
-            {
+            let factory = find("ssl.engine.factory.class", &[&prefix, ""]);
+            let is_default =
+                |class: &str| matches!(java_trim(class).rsplit('.').next(), Some("" | "DefaultSslEngineFactory"));
+            if let Some(class) = factory.filter(|class| !is_default(&class.value)) {
                 return Err(SettingsError::Value {
                     key: class.key.clone(),
-                    value: super::visible(trim(&class.value)),
+                    value: super::reveal_hidden(java_trim(&class.value)),
                     origin: Box::new(self.source_of(class)),
                     cause: "this Java class supplies the broker's keys, and krescue cannot run it".to_owned(),
                 });
             }
-            wanted.extend(TLS_KEYS.map(|key| (key, vec![of_listener.as_str(), ""])));
+            keys_with_prefixes.extend(TLS_KEYS.map(|key| (key, vec![prefix.as_str(), ""])));
         }
         if matches!(listener.protocol.as_str(), "SASL_PLAINTEXT" | "SASL_SSL") {
-            wanted.extend(MECHANISM_KEYS.map(|key| (key, vec![of_mechanism.as_str()])));
-            wanted.extend(SASL_KEYS.map(|key| (key, vec![of_mechanism.as_str(), of_listener.as_str(), ""])));
+            keys_with_prefixes.extend(MECHANISM_KEYS.map(|key| (key, vec![mechanism_prefix.as_str()])));
+            keys_with_prefixes.extend(SASL_KEYS.map(|key| (key, vec![mechanism_prefix.as_str(), prefix.as_str(), ""])));
         }
 
         let mut entries =
-            vec![unwritten("security.protocol", &listener.protocol), unwritten("sasl.mechanism", &listener.mechanism)];
-        for (key, prefixes) in wanted {
+            vec![property("security.protocol", &listener.protocol), property("sasl.mechanism", &listener.mechanism)];
+        for (key, prefixes) in keys_with_prefixes {
             if let Some(found) = find(key, &prefixes) {
                 let source = self.source_of(found);
                 let value =
@@ -264,17 +268,19 @@ impl LoginSources<'_> {
 
     /// Returns the settings with which the broker sets up `listener`, or why only the broker can know one of them.
     pub(crate) fn listener_settings(&self, listener: &SecuredListener) -> Result<ListenerSettings, String> {
-        let config = self.settings().map_err(|error| error.to_string())?;
-        let of_listener = |key: &str| config.property(&format!("{}{key}", listener.prefix()));
+        let config = self.file_and_overrides().map_err(|error| error.to_string())?;
+        let prefixed = |key: &str| config.property(&format!("{}{key}", listener.key_prefix()));
         let tls_keys = if listener.has_tls { TLS_KEYS.into_iter().chain(STORE_KEYS).collect() } else { Vec::new() };
-        let of_tls =
-            tls_keys.into_iter().filter_map(|key| Some((key.to_owned(), of_listener(key).or(config.property(key))?)));
-        let of_logins =
-            listener.mechanisms.iter().map(|mechanism| format!("{}.sasl.jaas.config", mechanism.to_ascii_lowercase()));
-        let of_logins = of_logins.filter_map(|key| of_listener(&key).map(|found| (key, found)));
+        let tls_settings =
+            tls_keys.into_iter().filter_map(|key| Some((key.to_owned(), prefixed(key).or(config.property(key))?)));
+        let jaas_keys = listener
+            .sasl_mechanisms
+            .iter()
+            .map(|mechanism| format!("{}.sasl.jaas.config", mechanism.to_ascii_lowercase()));
+        let jaas_settings = jaas_keys.filter_map(|key| prefixed(&key).map(|found| (key, found)));
 
         let mut settings = ListenerSettings::default();
-        for (key, found) in of_tls.chain(of_logins) {
+        for (key, found) in tls_settings.chain(jaas_settings) {
             let look_up = |name: &str, address: &str| match self
                 .with_providers(&config, |providers| providers.look_up(name, address))
             {
@@ -284,29 +290,29 @@ impl LoginSources<'_> {
                 Err(_) => Err(format!("the broker fills in {} at startup", found.key)),
             };
             // The command line of a unit may name variables that systemd replaces.
-            if found.line == 0 && found.value.contains(['$', '%']) {
+            let is_override = found.line == 0;
+            if is_override && found.value.contains(['$', '%']) {
                 return Err(format!("the broker's command line sets {}", found.key));
             }
-            let value = replace(&found.value, look_up)?;
-            settings.origins.insert(key.clone(), (found.key.clone(), found.line));
+            let value = replace_placeholders(&found.value, look_up)?;
+            settings.written_keys.insert(key.clone(), (found.key.clone(), found.line));
             settings.values.entries.push(Property { key, value, line: found.line });
         }
         Ok(settings)
     }
 
-    /// Returns the settings of the file, followed by the overrides.
-    fn settings(&self) -> Result<Properties, SettingsError> {
-        let mut config = decode_properties(self.config_path, self.config)?;
-        config.entries.extend(self.overrides.iter().map(|(key, value)| unwritten(key, value)));
+    fn file_and_overrides(&self) -> Result<Properties, SettingsError> {
+        let mut config = decode_properties(self.config_path, self.config_bytes)?;
+        config.entries.extend(self.overrides.iter().map(|(key, value)| property(key, value)));
         Ok(config)
     }
 
-    fn with_providers<T>(&self, config: &Properties, call: impl FnOnce(Providers<'_>) -> T) -> T {
-        call(Providers {
-            setting: &|key| config.get(key).map(|text| trim(text).to_owned()),
-            variable: &|name| self.variables.get(name).cloned(),
+    fn with_providers<T>(&self, config: &Properties, call: impl FnOnce(ConfigProviders<'_>) -> T) -> T {
+        call(ConfigProviders {
+            get_setting: &|key| config.get(key).map(|text| java_trim(text).to_owned()),
+            get_variable: &|name| self.variables.get(name).cloned(),
             cwd: Some(Path::new("")),
-            read: &|path| self.provider_file(path),
+            read_file: &|path| self.read_provider_file(path),
         })
     }
 
@@ -317,24 +323,24 @@ impl LoginSources<'_> {
         }
     }
 
-    fn provider_file(&self, path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
-        match (self.open)(path).and_then(read_settings_file) {
+    fn read_provider_file(&self, path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
+        match (self.open_file)(path).and_then(read_properties_bytes) {
             Ok(bytes) => Ok(Some(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(PlaceholderError::OutOfReach(format!("cannot read {}: {error}", path.display()))),
+            Err(error) => Err(PlaceholderError::Unavailable(format!("cannot read {}: {error}", path.display()))),
         }
     }
 }
 
-/// Returns a property that is not from the file. Line 0 marks it, as for an `--override`.
-fn unwritten(key: &str, value: &str) -> Property {
+/// Returns a property that is not from the file, such as an `--override`. Line 0 marks it.
+fn property(key: &str, value: &str) -> Property {
     Property { key: key.to_owned(), value: value.to_owned(), line: 0 }
 }
 
 /// Checks whether this node has `listener` itself, and lets its clients connect without asking who they are.
 fn ignores_certificates(config: &Properties, listener: &PeerListener) -> bool {
-    let mut own = config.get("listeners").unwrap_or_default().split(',').filter_map(|entry| entry.split_once("://"));
+    let mut bound = config.get("listeners").unwrap_or_default().split(',').filter_map(|entry| entry.split_once("://"));
     let auth = config.get(&format!("{}ssl.client.auth", listener.prefix())).or_else(|| config.get("ssl.client.auth"));
-    own.any(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name))
-        && auth.is_none_or(|auth| trim(auth).eq_ignore_ascii_case("none"))
+    bound.any(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name))
+        && auth.is_none_or(|auth| java_trim(auth).eq_ignore_ascii_case("none"))
 }

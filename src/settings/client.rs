@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use super::input::{decode_properties, read_existing};
-use super::provider::{self, Providers, own_variable};
+use super::input::{decode_properties, read_required_file};
+use super::provider::{self, ConfigProviders, own_env_variable};
 use super::{BrokerConfig, SettingSource, SettingsError};
 use crate::format::properties::Properties;
 
 /// The beginnings of the client keys that krescue uses. A provider in any other key does not matter.
-const USED_KEYS: [&str; 7] = [
+const USED_KEY_PREFIXES: [&str; 7] = [
     "bootstrap.servers",
     "client.id",
     "request.timeout.ms",
@@ -31,11 +31,9 @@ pub(crate) struct BrokerListener {
 
 /// Reads a client configuration (`--command-config`), and resolves the config providers of its connection settings.
 ///
-/// # Errors
-///
 /// Fails if the file is missing, unreadable or not a valid properties file, or if a provider has no value.
 pub(crate) fn read_client_properties(path: &Path) -> Result<Properties, SettingsError> {
-    let file = decode_properties(path, &read_existing(path)?)?;
+    let file = decode_properties(path, &read_required_file(path)?)?;
     resolve_client_properties(&file, &file, path)
 }
 
@@ -45,17 +43,18 @@ pub(crate) fn resolve_client_properties(
     file: &Properties,
     path: &Path,
 ) -> Result<Properties, SettingsError> {
-    let providers = Providers {
-        setting: &|key| file.get(key).map(str::to_owned),
-        variable: &own_variable,
+    let providers = ConfigProviders {
+        get_setting: &|key| file.get(key).map(str::to_owned),
+        get_variable: &own_env_variable,
         cwd: Some(Path::new(".")),
-        read: &provider::read,
+        read_file: &provider::read_regular_file,
     };
     let mut resolved = client.clone();
-    let mut seen = std::collections::BTreeSet::new();
+    let mut resolved_keys = std::collections::BTreeSet::new();
     // Only the last value of a key counts.
     for entry in resolved.entries.iter_mut().rev() {
-        if USED_KEYS.iter().any(|used| entry.key.starts_with(used)) && seen.insert(entry.key.clone()) {
+        let is_used = USED_KEY_PREFIXES.iter().any(|prefix| entry.key.starts_with(prefix));
+        if is_used && resolved_keys.insert(entry.key.clone()) {
             let origin = SettingSource::File { path: path.to_owned(), key: entry.key.clone(), line: entry.line };
             entry.value = providers.resolve(&entry.key, &entry.value, &origin)?;
         }
@@ -65,29 +64,30 @@ pub(crate) fn resolve_client_properties(
 
 impl BrokerListener {
     /// Returns the client listeners that are in effect: `--override` on the broker's command line wins over its file.
-    pub(crate) fn all_of(broker: &BrokerConfig) -> Vec<Self> {
-        let named = |entry: &str| {
+    pub(crate) fn for_clients(broker: &BrokerConfig) -> Vec<Self> {
+        let name_and_address = |entry: &str| {
             let (name, address) = entry.split_once("://")?;
             Some((name.to_ascii_uppercase(), address.to_owned()))
         };
         let controllers: Vec<_> =
-            broker.list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
+            broker.setting_list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
         let protocols = broker.setting("listener.security.protocol.map").unwrap_or_default();
         let protocol = |name: &str| mapped_protocol(protocols, name).unwrap_or_else(|| name.to_owned());
-        let advertised: Vec<_> = broker.list("advertised.listeners").into_iter().filter_map(named).collect();
-        let mut bound = broker.list("listeners");
+        let advertised: Vec<_> =
+            broker.setting_list("advertised.listeners").into_iter().filter_map(name_and_address).collect();
+        let mut bound = broker.setting_list("listeners");
         if bound.is_empty() {
-            // Kafka's default.
+            // This is Kafka's default.
             bound.push("PLAINTEXT://:9092");
         }
         bound
             .into_iter()
-            .filter_map(named)
+            .filter_map(name_and_address)
             .filter(|(name, _)| !controllers.contains(name))
             .map(|(name, address)| {
                 let announced = advertised.iter().filter(|(other, _)| *other == name);
                 let mut addresses: Vec<_> = announced.map(|(_, address)| address.clone()).collect();
-                let local = reachable(&address);
+                let local = local_address(&address);
                 if !addresses.contains(&local) {
                     addresses.push(local);
                 }
@@ -105,7 +105,7 @@ pub(super) fn mapped_protocol(map: &str, listener: &str) -> Option<String> {
 }
 
 /// Returns the address at which the local host reaches a listener bound to `address`.
-fn reachable(address: &str) -> String {
+fn local_address(address: &str) -> String {
     match address.rsplit_once(':') {
         Some(("" | "0.0.0.0", port)) => format!("127.0.0.1:{port}"),
         Some(("[::]", port)) => format!("[::1]:{port}"),
@@ -120,9 +120,9 @@ mod tests {
 
     fn of(text: &str) -> Vec<(String, String, Vec<String>)> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        let mut broker = BrokerConfig::of_log_dirs(Sourced::new(Vec::new(), SettingSource::Default));
+        let mut broker = BrokerConfig::default_with_log_dirs(Sourced::new(Vec::new(), SettingSource::Default));
         broker.properties.extend(properties.entries.into_iter().map(|property| (property.key, property.value)));
-        let all = BrokerListener::all_of(&broker).into_iter();
+        let all = BrokerListener::for_clients(&broker).into_iter();
         all.map(|listener| (listener.name, listener.protocol, listener.addresses)).collect()
     }
 

@@ -55,8 +55,7 @@ pub enum SettingsError {
 }
 
 impl SettingsError {
-    /// Returns the text of the error, followed by its cause if it has one.
-    pub(crate) fn message(&self) -> String {
+    pub(crate) fn message_with_cause(&self) -> String {
         match std::error::Error::source(self) {
             Some(cause) => format!("{self}: {cause}"),
             None => self.to_string(),

@@ -1,4 +1,4 @@
-//! Validates the configured log dir paths.
+//! Checks that each configured log dir is a readable directory of its own, and recognizes common mistakes in its path.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,7 +10,7 @@ use crate::format::file_name::META_PROPERTIES;
 
 /// The search depth for a log dir below a given directory: `MOUNT/kafka-log1`, `MOUNT/data/kafka-log1`.
 const MAX_DEPTH: usize = 2;
-/// The maximum number of subdirectories searched per directory.
+/// How many subdirectories of one directory are searched, so that a wrong path such as `/` fails quickly.
 const MAX_SUBDIRS: usize = 1000;
 
 /// The log dirs of a run, split into usable ones and errors for the rest.
@@ -19,53 +19,51 @@ pub(crate) struct CheckedLogDirs {
     /// The readable directories, spelled as configured.
     pub usable: Vec<PathBuf>,
     /// One error for each log dir that cannot be used.
-    pub broken: Vec<SettingsError>,
+    pub errors: Vec<SettingsError>,
 }
 
 /// Checks each log dir, and the log dirs against each other, without changing anything.
 ///
 /// An unusable dir does not hide the others, just as a broker keeps running with an offline dir.
 ///
-/// # Errors
-///
 /// Fails on duplicate or nested log dirs, or on a partition directory, because no plan could be correct.
 pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
-    let mut checked = CheckedLogDirs { usable: Vec::new(), broken: Vec::new() };
-    let mut seen: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
+    let mut checked = CheckedLogDirs { usable: Vec::new(), errors: Vec::new() };
+    let mut configured_by_real_path: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
     let origin = || log_dirs.source.clone();
     for dir in &log_dirs.value {
-        let real = match check_one(dir, log_dirs) {
-            Ok(real) => real,
+        let real_path = match check_log_dir(dir, &log_dirs.source) {
+            Ok(real_path) => real_path,
             Err(error @ SettingsError::LogDirIsPartition { .. }) => return Err(error),
             Err(error) => {
-                checked.broken.push(error);
+                checked.errors.push(error);
                 continue;
             }
         };
-        if let Some(first) = seen.get(&real) {
+        if let Some(first) = configured_by_real_path.get(&real_path) {
             return Err(SettingsError::LogDirTwice { first: first.clone(), second: dir.clone(), origin: origin() });
         }
-        let nested = |(other, name): (&PathBuf, &PathBuf)| {
-            if real.starts_with(other) {
-                Some((dir.clone(), name.clone()))
-            } else if other.starts_with(&real) {
-                Some((name.clone(), dir.clone()))
+        let inner_and_outer = |(other_real_path, other_dir): (&PathBuf, &PathBuf)| {
+            if real_path.starts_with(other_real_path) {
+                Some((dir.clone(), other_dir.clone()))
+            } else if other_real_path.starts_with(&real_path) {
+                Some((other_dir.clone(), dir.clone()))
             } else {
                 None
             }
         };
-        if let Some((inner, outer)) = seen.iter().find_map(nested) {
+        if let Some((inner, outer)) = configured_by_real_path.iter().find_map(inner_and_outer) {
             return Err(SettingsError::LogDirNested { inner, outer, origin: origin() });
         }
-        seen.insert(real, dir.clone());
+        configured_by_real_path.insert(real_path, dir.clone());
         let inside = log_dirs_inside(dir);
         if inside.is_empty() {
             checked.usable.push(dir.clone());
         } else {
-            checked.broken.push(SettingsError::LogDirInSubfolder { path: dir.clone(), inside, origin: origin() });
+            checked.errors.push(SettingsError::LogDirInSubfolder { path: dir.clone(), inside, origin: origin() });
         }
     }
-    // `BrokerConfig::read_leniently_in` gives an empty list the source `Default`. `broker_check` reports that case.
+    // `BrokerConfig::read_leniently` gives an empty list the source `Default`. `broker_check` reports that case.
     if log_dirs.value.is_empty() && log_dirs.source != SettingSource::Default {
         return Err(SettingsError::NoLogDir { origin: origin() });
     }
@@ -73,8 +71,8 @@ pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<Checked
 }
 
 /// Checks one log dir and returns its canonical path.
-fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, SettingsError> {
-    let origin = || log_dirs.source.clone();
+fn check_log_dir(dir: &Path, setting: &SettingSource) -> Result<PathBuf, SettingsError> {
+    let origin = || setting.clone();
     let unreadable =
         |source: io::Error| SettingsError::LogDirUnreadable { path: dir.to_owned(), origin: origin(), source };
     let meta = match fs::metadata(dir) {
@@ -97,7 +95,7 @@ fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, Se
     canonical_path(dir).map_err(unreadable)
 }
 
-/// Resolves symbolic links. A path into a container is returned unchanged, because the link `/proc/PID/root` reads as `/`.
+/// Resolves symbolic links. A path into a container stays as it is, because the link `/proc/PID/root` reads as `/`.
 pub(crate) fn canonical_path(path: &Path) -> io::Result<PathBuf> {
     if path.starts_with("/proc") && path.iter().nth(3).is_some_and(|part| part == "root") {
         return Ok(path.to_owned());
@@ -126,8 +124,7 @@ fn log_dirs_inside(dir: &Path) -> Vec<PathBuf> {
 }
 
 fn subdirs(dir: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    let paths = entries.map(|entry| entry.path());
+    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     let mut subdirs: Vec<PathBuf> = paths.filter(|path| path.is_dir()).take(MAX_SUBDIRS).collect();
     subdirs.sort();
     subdirs
@@ -137,6 +134,7 @@ fn subdirs(dir: &Path) -> Vec<PathBuf> {
 /// `meta.properties`.
 fn is_partition_dir(dir: &Path) -> bool {
     let number = dir.file_name().and_then(|name| name.to_str()?.rsplit_once('-')?.1.parse::<u32>().ok());
+    // A segment's name is its base offset in 20 digits.
     let is_segment = |name: &[u8]| name.len() == 24 && name.ends_with(b".log");
     let has_segment =
         |entries: fs::ReadDir| entries.flatten().any(|file| is_segment(file.file_name().as_encoded_bytes()));
@@ -146,7 +144,6 @@ fn is_partition_dir(dir: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::SettingSource;
 
     fn named(dirs: &[&Path]) -> Sourced<Vec<PathBuf>> {
         let source = SettingSource::Flag { name: "--log-dirs" };
@@ -188,7 +185,7 @@ mod tests {
         let checked = check_log_dirs(&named(&[&missing, &good, &dangling, &file])).unwrap();
         assert_eq!(checked.usable, [good]);
         assert!(matches!(
-            checked.broken.as_slice(),
+            checked.errors.as_slice(),
             [
                 SettingsError::LogDirMissing { .. },
                 SettingsError::LogDirDangling { .. },

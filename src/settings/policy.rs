@@ -63,13 +63,13 @@ pub(crate) fn broker_login_ban() -> Option<String> {
     ban("the use of the broker's login", |policy| policy.no_broker_login)
 }
 
-/// Returns why `what` is forbidden. A policy that cannot be read may forbid it.
+/// Returns why `what` is forbidden: the policy has `rule`, or it cannot be read and so may have it.
 fn ban(what: &str, rule: fn(Policy) -> Option<Rule<()>>) -> Option<String> {
     // Unit tests open the dashboard in their own process, and must not depend on the policy of the machine.
     if cfg!(test) {
         return None;
     }
-    let policy = read_policy(Path::new(super::SYSTEM_FILE).parent()?);
+    let policy = read_policy(Path::new(super::SYSTEM_SETTINGS_FILE).parent()?);
     if let Some(why) = &policy.broken {
         return Some(format!("the host's policy is unknown: {why}"));
     }
@@ -78,23 +78,24 @@ fn ban(what: &str, rule: fn(Policy) -> Option<Rule<()>>) -> Option<String> {
 
 fn read_files(dir: &Path, policy: &mut Policy) -> Result<(), String> {
     let mut files = vec![dir.join("policy.toml")];
-    let more = dir.join("policy.d");
-    match std::fs::read_dir(&more) {
+    let drop_in_dir = dir.join("policy.d");
+    match std::fs::read_dir(&drop_in_dir) {
         Ok(entries) => {
             for entry in entries {
-                let path = entry.map_err(|error| read_error(&more, &error))?.path();
-                if path.extension().is_some_and(|kind| kind == "toml") {
+                let path = entry.map_err(|error| read_error(&drop_in_dir, &error))?.path();
+                if path.extension().is_some_and(|extension| extension == "toml") {
                     files.push(path);
                 }
             }
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => return Err(read_error(&more, &error)),
+        Err(error) => return Err(read_error(&drop_in_dir, &error)),
     }
     files.sort();
     for path in files {
         match read_short_text(&path) {
-            Ok(text) => add(policy, &path, &text)?,
+            Ok(text) => add_rules(policy, &path, &text)?,
+            // A dangling link is an error, because it stands for rules that are missing.
             Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => {}
             Err(error) => return Err(read_error(&path, &error)),
         }
@@ -106,34 +107,35 @@ fn read_error(path: &Path, error: &io::Error) -> String {
     format!("{} cannot be read: {error}", path.display())
 }
 
-fn add(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
-    let line = |at: usize| text.get(..at).map_or(1, |before| before.matches('\n').count() + 1);
+/// Adds the rules of one file. Each rule records its place, which a refusal names.
+fn add_rules(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
+    let line = |position: usize| text.get(..position).map_or(1, |before| before.matches('\n').count() + 1);
     let file: PolicyFile = toml::from_str(text).map_err(|error| {
-        let at = error.span().map_or(1, |span| line(span.start));
-        format!("{} line {at}: {}", path.display(), error.message())
+        let number = error.span().map_or(1, |span| line(span.start));
+        format!("{} line {number}: {}", path.display(), error.message())
     })?;
-    let place = |key: &str, at: usize| format!("{key} in {} line {}", path.display(), line(at));
-    let on = |key: &str, setting: Option<Spanned<bool>>| {
+    let place = |key: &str, position: usize| format!("{key} in {} line {}", path.display(), line(position));
+    let rule_if_true = |key: &str, setting: Option<Spanned<bool>>| {
         let setting = setting.filter(|setting| *setting.get_ref())?;
         Some(Rule { value: (), place: place(key, setting.span().start) })
     };
-    let first = |known: &mut Option<Rule<()>>, setting| {
-        if known.is_none() {
-            *known = setting;
+    let keep_first = |existing: &mut Option<Rule<()>>, setting| {
+        if existing.is_none() {
+            *existing = setting;
         }
     };
-    first(&mut policy.read_only, on("read_only", file.read_only));
-    first(&mut policy.no_record_view, on("forbid_record_view", file.forbid_record_view));
-    first(&mut policy.no_start_stop, on("forbid_start_stop", file.forbid_start_stop));
-    first(&mut policy.no_broker_login, on("forbid_broker_login", file.forbid_broker_login));
-    first(&mut policy.no_yes_to_all, on("forbid_yes_to_all", file.forbid_yes_to_all));
-    first(&mut policy.no_like_kafka, on("forbid_like_kafka", file.forbid_like_kafka));
+    keep_first(&mut policy.read_only, rule_if_true("read_only", file.read_only));
+    keep_first(&mut policy.no_record_view, rule_if_true("forbid_record_view", file.forbid_record_view));
+    keep_first(&mut policy.no_start_stop, rule_if_true("forbid_start_stop", file.forbid_start_stop));
+    keep_first(&mut policy.no_broker_login, rule_if_true("forbid_broker_login", file.forbid_broker_login));
+    keep_first(&mut policy.no_yes_to_all, rule_if_true("forbid_yes_to_all", file.forbid_yes_to_all));
+    keep_first(&mut policy.no_like_kafka, rule_if_true("forbid_like_kafka", file.forbid_like_kafka));
     policy.no_classes.extend(
         file.forbid_classes
             .iter()
             .map(|class| Rule { value: *class.get_ref(), place: place("forbid_classes", class.span().start) }),
     );
-    for (key, setting, known) in [
+    for (key, setting, existing) in [
         ("state_dir", file.state_dir, &mut policy.state_dir),
         ("quarantine_dir", file.quarantine_dir, &mut policy.quarantine),
     ] {
@@ -142,11 +144,11 @@ fn add(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
         if !rule.value.is_absolute() {
             return Err(format!("{}: not an absolute path", rule.place));
         }
-        match known {
-            Some(known) if known.value != rule.value => {
-                return Err(format!("{} contradicts {}", rule.place, known.place));
+        match existing {
+            Some(existing) if existing.value != rule.value => {
+                return Err(format!("{} contradicts {}", rule.place, existing.place));
             }
-            _ => *known = Some(rule),
+            _ => *existing = Some(rule),
         }
     }
     Ok(())

@@ -3,15 +3,16 @@
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
-use super::input::read_existing;
+use super::input::read_required_file;
 use super::{SettingSource, SettingsError};
 use crate::format::properties::Properties;
 
-const FILE: &str = "org.apache.kafka.common.config.provider.FileConfigProvider";
-const DIRECTORY: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
-const ENVIRONMENT: [&str; 2] =
+const FILE_PROVIDER: &str = "org.apache.kafka.common.config.provider.FileConfigProvider";
+const DIRECTORY_PROVIDER: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
+const ENVIRONMENT_PROVIDERS: [&str; 2] =
     ["org.apache.kafka.common.config.provider.EnvVarConfigProvider", "io.strimzi.kafka.EnvVarConfigProvider"];
 
+/// Why a placeholder has no value. Each message follows the words `the config provider "NAME"`.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PlaceholderError {
     #[error("is not declared. List it in config.providers, and set its class")]
@@ -24,33 +25,35 @@ pub(super) enum PlaceholderError {
     MissingKey { path: String, key: String },
     /// The value exists or may exist, but not for krescue.
     #[error("{0}")]
-    OutOfReach(String),
+    Unavailable(String),
 }
 
-/// Returns this host's path of a path that a broker names. They differ for a broker in a container.
-pub(crate) type OnHost<'a> = &'a dyn Fn(&Path) -> PathBuf;
+/// Translates a path that a broker names into this host's path. They differ for a broker in a container.
+pub(crate) type HostPathFn<'a> = &'a dyn Fn(&Path) -> PathBuf;
 
 /// Reads a file by the path that a configuration has for it. Returns `None` if there is no such file.
 type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Option<Vec<u8>>, PlaceholderError>;
 
 /// The providers of one configuration.
 #[derive(Clone, Copy)]
-pub(super) struct Providers<'a> {
+pub(super) struct ConfigProviders<'a> {
     /// Returns another setting of the configuration.
-    pub(super) setting: &'a dyn Fn(&str) -> Option<String>,
-    pub(super) variable: &'a dyn Fn(&str) -> Option<String>,
+    pub(super) get_setting: &'a dyn Fn(&str) -> Option<String>,
+    pub(super) get_variable: &'a dyn Fn(&str) -> Option<String>,
     /// The directory that relative paths start from, if it is known.
     pub(super) cwd: Option<&'a Path>,
-    pub(super) read: ReadFile<'a>,
+    pub(super) read_file: ReadFile<'a>,
 }
 
-/// Returns a variable of krescue's own environment.
-pub(crate) fn own_variable(name: &str) -> Option<String> {
+pub(crate) fn own_env_variable(name: &str) -> Option<String> {
     std::env::vars_os().find(|(key, _)| key == name)?.1.into_string().ok()
 }
 
 /// Replaces each placeholder by what `look_up` returns for its provider's name and the rest. With `None` it stays.
-pub(super) fn replace<E>(value: &str, look_up: impl Fn(&str, &str) -> Result<Option<String>, E>) -> Result<String, E> {
+pub(super) fn replace_placeholders<E>(
+    value: &str,
+    look_up: impl Fn(&str, &str) -> Result<Option<String>, E>,
+) -> Result<String, E> {
     let mut resolved = String::new();
     let mut rest = value;
     while let Some((before, opened)) = rest.split_once("${")
@@ -67,7 +70,7 @@ pub(super) fn replace<E>(value: &str, look_up: impl Fn(&str, &str) -> Result<Opt
     Ok(resolved + rest)
 }
 
-impl Providers<'_> {
+impl ConfigProviders<'_> {
     /// Returns `value`, which `origin` gives to `key`, with all placeholders replaced.
     ///
     /// Kafka keeps a placeholder that has no value. Here that is an error, so that it is never used as a password.
@@ -76,7 +79,7 @@ impl Providers<'_> {
             !name.is_empty()
                 && name.chars().all(|character| character.is_ascii_alphanumeric() || "._-".contains(character))
         };
-        replace(value, |name, address| match self.look_up(name, address) {
+        replace_placeholders(value, |name, address| match self.look_up(name, address) {
             Ok(found) => Ok(Some(found)),
             // A password may contain such characters by chance.
             Err(PlaceholderError::Undeclared) if !is_name(name) => Ok(None),
@@ -91,72 +94,72 @@ impl Providers<'_> {
 
     /// Asks the provider `name` for `address`, which is `PATH:KEY` or `KEY`.
     pub(super) fn look_up(self, name: &str, address: &str) -> Result<String, PlaceholderError> {
-        let own = |suffix: &str| (self.setting)(&format!("config.providers.{name}.{suffix}"));
+        let provider_setting = |suffix: &str| (self.get_setting)(&format!("config.providers.{name}.{suffix}"));
         // Kafka does not trim the names.
-        let declared = (self.setting)("config.providers").unwrap_or_default();
-        let class = own("class").ok_or(PlaceholderError::Undeclared)?;
+        let declared = (self.get_setting)("config.providers").unwrap_or_default();
+        let class = provider_setting("class").ok_or(PlaceholderError::Undeclared)?;
         if !declared.split(',').any(|provider| provider == name) {
             return Err(PlaceholderError::Undeclared);
         }
         let class = class.trim();
-        if ENVIRONMENT.contains(&class) {
-            return self.variable(address, own("param.allowlist.pattern"));
+        if ENVIRONMENT_PROVIDERS.contains(&class) {
+            return self.look_up_variable(address, provider_setting("param.allowlist.pattern"));
         }
-        if ![FILE, DIRECTORY].contains(&class) {
+        if ![FILE_PROVIDER, DIRECTORY_PROVIDER].contains(&class) {
             return Err(PlaceholderError::Plugin(class.to_owned()));
         }
-        let (written, key) = address.split_once(':').unwrap_or(("", address));
-        let path = Path::new(written);
-        if own("param.allowed.paths").is_some_and(|list| !is_allowed(path, &list)) {
-            let cause = format!("may not read {written}, which is not in its allowed.paths");
-            return Err(PlaceholderError::OutOfReach(cause));
+        // The file provider reads `KEY` from the properties file `PATH`. The directory provider reads `PATH/KEY`.
+        let (path_text, key) = address.split_once(':').unwrap_or(("", address));
+        let path = Path::new(path_text);
+        if provider_setting("param.allowed.paths").is_some_and(|list| !is_allowed(path, &list)) {
+            let cause = format!("may not read {path_text}, which is not in its allowed.paths");
+            return Err(PlaceholderError::Unavailable(cause));
         }
-        let path = match self.cwd {
-            _ if written.is_empty() => return Err(PlaceholderError::OutOfReach("needs PATH:KEY".to_owned())),
-            _ if path.is_absolute() => path.to_owned(),
-            Some(cwd) => cwd.join(path),
-            None => return Err(PlaceholderError::OutOfReach(format!("has the relative path {written}"))),
-        };
-        let found = if class == FILE {
-            let bytes = (self.read)(&path)?.ok_or_else(|| PlaceholderError::MissingFile(written.to_owned()))?;
+        if path_text.is_empty() {
+            return Err(PlaceholderError::Unavailable("needs PATH:KEY".to_owned()));
+        }
+        let cwd_unknown = || PlaceholderError::Unavailable(format!("has the relative path {path_text}"));
+        let path = if path.is_absolute() { path.to_owned() } else { self.cwd.ok_or_else(cwd_unknown)?.join(path) };
+        let found = if class == FILE_PROVIDER {
+            let bytes = (self.read_file)(&path)?.ok_or_else(|| PlaceholderError::MissingFile(path_text.to_owned()))?;
             let properties = parse_utf8(&bytes).ok_or_else(|| {
-                PlaceholderError::OutOfReach(format!("cannot read {written}, which is not a valid properties file"))
+                PlaceholderError::Unavailable(format!("cannot read {path_text}, which is not a valid properties file"))
             })?;
             properties.get(key).map(str::to_owned)
         } else if key.contains('/') {
             None
         } else {
-            (self.read)(&path.join(key))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+            (self.read_file)(&path.join(key))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         };
-        found.ok_or_else(|| PlaceholderError::MissingKey { path: written.to_owned(), key: key.to_owned() })
+        found.ok_or_else(|| PlaceholderError::MissingKey { path: path_text.to_owned(), key: key.to_owned() })
     }
 
-    fn variable(self, name: &str, allowlist: Option<String>) -> Result<String, PlaceholderError> {
+    fn look_up_variable(self, name: &str, allowlist: Option<String>) -> Result<String, PlaceholderError> {
         let allows = |pattern: String| {
-            let whole = crate::format::java::whole_match(&pattern);
-            whole.is_ok_and(|whole| whole.is_match(name).unwrap_or(false))
+            let regex = crate::format::java::whole_match_regex(&pattern);
+            regex.is_ok_and(|regex| regex.is_match(name).unwrap_or(false))
         };
         // What follows a second colon is not a name. It may be a default password.
         let cause = if name.contains(':') {
             "takes only the name of a variable, without a path or a default".to_owned()
         } else if !allowlist.is_none_or(allows) {
             format!("may not read {name}, which its allowlist.pattern excludes")
-        } else if let Some(value) = (self.variable)(name) {
+        } else if let Some(value) = (self.get_variable)(name) {
             return Ok(value);
         } else {
             format!("needs the environment variable {name}, which is not set")
         };
-        Err(PlaceholderError::OutOfReach(cause))
+        Err(PlaceholderError::Unavailable(cause))
     }
 }
 
-fn is_allowed(path: &Path, list: &str) -> bool {
-    let mut allowed = list.split(',').map(str::trim).filter(|dir| !dir.is_empty());
-    let climbs = path.components().any(|part| part == Component::ParentDir);
-    list.is_empty() || !climbs && allowed.any(|root| path.starts_with(root))
+fn is_allowed(path: &Path, allowed_paths: &str) -> bool {
+    let mut allowed = allowed_paths.split(',').map(str::trim).filter(|dir| !dir.is_empty());
+    let has_parent_step = path.components().any(|part| part == Component::ParentDir);
+    allowed_paths.is_empty() || !has_parent_step && allowed.any(|root| path.starts_with(root))
 }
 
-/// Parses the file of a provider. Kafka reads it as UTF-8, unlike the configuration itself.
+/// Parses the file of a provider. Kafka reads it as UTF-8, so it is first rewritten as Latin-1 with `\u` escapes.
 fn parse_utf8(bytes: &[u8]) -> Option<Properties> {
     let mut escaped = Vec::new();
     for unit in std::str::from_utf8(bytes).ok()?.encode_utf16() {
@@ -169,16 +172,16 @@ fn parse_utf8(bytes: &[u8]) -> Option<Properties> {
 }
 
 /// Reads a regular file; `None` if there is none. A pipe is not opened, because that would block or use up its content.
-pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
+pub(super) fn read_regular_file(path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
     let cause = if path.exists() && !path.is_file() {
         "not a regular file".to_owned()
     } else {
-        match read_existing(path) {
+        match read_required_file(path) {
             Ok(bytes) => return Ok(Some(bytes)),
             Err(SettingsError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => return Ok(None),
             Err(SettingsError::Read { source, .. }) => source.to_string(),
             Err(error) => error.to_string(),
         }
     };
-    Err(PlaceholderError::OutOfReach(format!("cannot read {}: {cause}", path.display())))
+    Err(PlaceholderError::Unavailable(format!("cannot read {}: {cause}", path.display())))
 }

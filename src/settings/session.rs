@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use super::policy::read_policy;
-use super::{SettingSource, SettingsError, Sourced, parse_rate, read_properties};
+use super::{SettingSource, SettingsError, Sourced, parse_rate, read_optional_properties};
 use crate::format::properties::Property;
 use crate::plan::{Policy, Rule};
 use crate::terms::KafkaVersion;
 
-pub(crate) const SYSTEM_FILE: &str = "/etc/krescue/krescue.properties";
+pub(crate) const SYSTEM_SETTINGS_FILE: &str = "/etc/krescue/krescue.properties";
 
 /// The built-in defaults, which are also the documentation of the keys.
 const DEFAULTS: &str = include_str!("../../assets/default-settings.properties");
@@ -37,9 +37,10 @@ pub(crate) struct SettingFlags {
     pub switches: Vec<&'static str>,
 }
 
+/// Where an apply keeps the backup of what it removes, if anywhere.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum QuarantineSetting {
-    None,
+    Disabled,
     Dir(PathBuf),
 }
 
@@ -49,7 +50,7 @@ impl FromStr for QuarantineSetting {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         match text {
             "" => Err("expected a directory or \"none\"".to_owned()),
-            "none" => Ok(Self::None),
+            "none" => Ok(Self::Disabled),
             dir => Ok(Self::Dir(PathBuf::from(dir))),
         }
     }
@@ -59,13 +60,11 @@ impl FromStr for QuarantineSetting {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Settings {
     /// The broker's `server.properties`, if one was given.
-    pub config: Option<Sourced<PathBuf>>,
+    pub config_file: Option<Sourced<PathBuf>>,
     /// Log dirs that replace those of the configuration.
     pub log_dirs: Option<Sourced<Vec<PathBuf>>>,
-    /// The Kafka version to plan for, if one was given.
     pub kafka_version: Option<Sourced<KafkaVersion>>,
-    /// A file of topic overrides, if one was given.
-    pub topic_config: Option<Sourced<PathBuf>>,
+    pub topic_config_file: Option<Sourced<PathBuf>>,
     /// The directory for plans, jobs and the quarantine. `None` if none was given and no default is usable.
     pub state_dir: Option<Sourced<PathBuf>>,
     /// The quarantine location, or `None` for the default inside the state dir.
@@ -81,11 +80,9 @@ pub(crate) struct Settings {
     /// The theme's name or file.
     pub theme: Sourced<String>,
     pub ascii: Sourced<bool>,
-    /// Whether the dashboard takes the mouse from the terminal.
-    pub mouse: bool,
+    pub captures_mouse: bool,
     pub color: Sourced<bool>,
-    /// Whether the session runs over SSH.
-    pub remote: Sourced<bool>,
+    pub is_over_ssh: Sourced<bool>,
     /// The user who ran sudo (`SUDO_USER`), if any.
     pub sudo_user: Option<String>,
     /// The client and server of the SSH session (`SSH_CONNECTION`), if any.
@@ -98,8 +95,6 @@ impl Settings {
     /// Reads the defaults, `system_file` if it exists, `env` and `flags`. The policy in the directory of `system_file`
     /// overrides them all.
     ///
-    /// # Errors
-    ///
     /// Fails on an unreadable file, an unknown key or an invalid value. The error names the layer.
     pub(crate) fn read(
         system_file: &Path,
@@ -107,96 +102,95 @@ impl Settings {
         flags: &SettingFlags,
     ) -> Result<Self, SettingsError> {
         let env: BTreeMap<OsString, OsString> = env.into_iter().collect();
-        let mut layers = Layers::defaults()?;
-        layers.add_file(system_file)?;
-        layers.add_env(&env);
-        let switched = |name: &'static str, fallback: Sourced<bool>| {
+        let layers = Layers::read(system_file, &env)?;
+        let switch_or = |name: &'static str, fallback: Sourced<bool>| {
             if flags.switches.contains(&name) { Sourced::new(true, SettingSource::Flag { name }) } else { fallback }
         };
-        let read_only = match layers.any_true("read.only")? {
+        let read_only = match layers.first_true_source("read.only")? {
             Some(source) => Sourced::new(true, source),
-            None => switched("--read-only", Sourced::new(false, SettingSource::Default)),
+            None => switch_or("--read-only", Sourced::new(false, SettingSource::Default)),
         };
         let mut policy = read_policy(system_file.parent().unwrap_or(Path::new("/")));
         if read_only.value && policy.read_only.is_none() {
-            let place = read_only.source.to_string();
-            policy.read_only = Some(Rule { value: (), place });
+            policy.read_only = Some(Rule { value: (), place: read_only.source.to_string() });
         }
-        let from_policy = |rule: &Option<Rule<PathBuf>>, asked: Option<&PathBuf>| {
-            let Some(rule) = rule else { return Ok(None) };
-            match asked {
-                Some(asked) if *asked != rule.value => Err(SettingsError::Policy {
-                    asked: asked.clone(),
-                    rule: format!("{} ({})", rule.value.display(), rule.place),
-                }),
-                _ => Ok(Some(Sourced::new(rule.value.clone(), SettingSource::Policy { place: rule.place.clone() }))),
-            }
-        };
-        let policy_state_dir = from_policy(&policy.state_dir, flags.state_dir.as_ref())?;
-        let none = PathBuf::from("none");
-        let asked = flags.quarantine.as_ref().map(|asked| match asked {
-            QuarantineSetting::None => &none,
+        let policy_state_dir = dir_required_by_policy(policy.state_dir.as_ref(), flags.state_dir.as_ref())?;
+        let no_quarantine = PathBuf::from("none");
+        let requested_quarantine = flags.quarantine.as_ref().map(|setting| match setting {
+            QuarantineSetting::Disabled => &no_quarantine,
             QuarantineSetting::Dir(dir) => dir,
         });
-        let policy_quarantine = from_policy(&policy.quarantine, asked)?;
+        let policy_quarantine = dir_required_by_policy(policy.quarantine.as_ref(), requested_quarantine)?;
         let ascii = match layers.parsed("ascii", parse_bool)? {
             Some(configured) => configured,
-            None => linux_console(&env).unwrap_or_else(|| ascii_locale(&env)),
+            None => detect_linux_console(&env).unwrap_or_else(|| locale_needs_ascii(&env)),
         };
-        let mouse = layers.required("mouse", parse_bool)?.value;
+        let captures_mouse = layers.required("mouse", parse_bool)?.value;
+        // This value is only validated here. It is read with `is_setting_on` where it is needed.
         layers.required("broker.login", parse_bool)?;
         let path = |key: &str| layers.text(key).map(|text| text.map(PathBuf::from));
         let version = |text: &str| text.parse().map_err(|_| "expected a Kafka version such as 4.1.2".to_owned());
         let threads = |text: &str| text.parse().map_err(|_| "expected a whole number of at least 1".to_owned());
         Ok(Self {
-            config: flag("--config", flags.config.as_ref()).or_else(|| path("config")),
-            log_dirs: flag("--log-dirs", flags.log_dirs.as_ref()).or_else(|| {
-                let text = layers.text("log.dirs")?;
-                Some(text.map(|list| super::split_list(&list)))
-            }),
-            kafka_version: match flag("--kafka-version", flags.kafka_version.as_ref()) {
+            config_file: from_flag("--config", flags.config.as_ref()).or_else(|| path("config")),
+            log_dirs: from_flag("--log-dirs", flags.log_dirs.as_ref())
+                .or_else(|| layers.text("log.dirs").map(|text| text.map(|list| super::split_paths(&list)))),
+            kafka_version: match from_flag("--kafka-version", flags.kafka_version.as_ref()) {
                 None => layers.parsed("kafka.version", version)?,
                 given => given,
             }
             .map(|setting| setting.map(KafkaVersion::of_tag)),
-            topic_config: flag("--topic-config", flags.topic_config.as_ref()).or_else(|| path("topic.config")),
+            topic_config_file: from_flag("--topic-config", flags.topic_config.as_ref())
+                .or_else(|| path("topic.config")),
             state_dir: policy_state_dir
-                .or_else(|| flag("--state-dir", flags.state_dir.as_ref()))
+                .or_else(|| from_flag("--state-dir", flags.state_dir.as_ref()))
                 .or_else(|| path("state.dir"))
                 .or_else(|| super::state_dir::default_dir(&env)),
-            quarantine: match (policy_quarantine, flag("--quarantine", flags.quarantine.as_ref())) {
+            quarantine: match (policy_quarantine, from_flag("--quarantine", flags.quarantine.as_ref())) {
                 (Some(required), _) => Some(required.map(QuarantineSetting::Dir)),
                 (None, None) => layers.parsed("quarantine", str::parse)?,
                 (None, given) => given,
             },
-            threads: match flag("--threads", flags.threads.as_ref()) {
+            threads: match from_flag("--threads", flags.threads.as_ref()) {
                 None => layers.parsed("threads", threads)?,
                 given => given,
             },
-            live_read_rate: match flag("--rate", flags.rate.as_ref()) {
+            live_read_rate: match from_flag("--rate", flags.rate.as_ref()) {
                 None => layers.required("live.read.rate", parse_rate)?,
                 Some(given) => given,
             },
             read_only,
-            allow_write: switched("--allow-write", layers.required("allow.write", parse_bool)?),
+            allow_write: switch_or("--allow-write", layers.required("allow.write", parse_bool)?),
             theme: layers.text("theme").unwrap_or_else(|| default_theme(&env)),
-            ascii: switched("--ascii", ascii),
-            mouse,
-            color: if_set(first_set(&env, &["NO_COLOR"]), false),
-            remote: if_set(first_set(&env, &["SSH_CONNECTION", "SSH_TTY"]), true),
-            sudo_user: first_set(&env, &["SUDO_USER"]).map(|user| user.value),
-            ssh_connection: first_set(&env, &["SSH_CONNECTION"]).map(|ends| ends.value),
+            ascii: switch_or("--ascii", ascii),
+            captures_mouse,
+            color: is_any_set(&env, &["NO_COLOR"]).map(|no_color| !no_color),
+            is_over_ssh: is_any_set(&env, &["SSH_CONNECTION", "SSH_TTY"]),
+            sudo_user: first_variable(&env, &["SUDO_USER"]).map(|user| user.value),
+            ssh_connection: first_variable(&env, &["SSH_CONNECTION"]).map(|ends| ends.value),
             policy,
         })
     }
 }
 
-fn flag<T: Clone>(name: &'static str, value: Option<&T>) -> Option<Sourced<T>> {
+/// Returns the directory that a rule of the policy requires, and fails if the command line has `asked` for another.
+fn dir_required_by_policy(
+    rule: Option<&Rule<PathBuf>>,
+    asked: Option<&PathBuf>,
+) -> Result<Option<Sourced<PathBuf>>, SettingsError> {
+    let Some(Rule { value: dir, place }) = rule else { return Ok(None) };
+    if let Some(asked) = asked.filter(|asked| *asked != dir) {
+        return Err(SettingsError::Policy { asked: asked.clone(), rule: format!("{} ({place})", dir.display()) });
+    }
+    Ok(Some(Sourced::new(dir.clone(), SettingSource::Policy { place: place.clone() })))
+}
+
+fn from_flag<T: Clone>(name: &'static str, value: Option<&T>) -> Option<Sourced<T>> {
     value.map(|value| Sourced::new(value.clone(), SettingSource::Flag { name }))
 }
 
 /// Returns the first of these variables that is not empty.
-fn first_set(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Option<Sourced<String>> {
+fn first_variable(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Option<Sourced<String>> {
     names.iter().find_map(|name| {
         let value = env.get(&OsString::from(name))?.to_string_lossy();
         let source = SettingSource::Env { name: (*name).to_owned() };
@@ -204,42 +198,33 @@ fn first_set(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Option<Sourc
     })
 }
 
-/// Returns `set` if the variable is set, else its opposite by default.
-fn if_set(variable: Option<Sourced<String>>, set: bool) -> Sourced<bool> {
-    match variable {
-        Some(found) => found.map(|_| set),
-        None => Sourced::new(!set, SettingSource::Default),
-    }
+fn is_any_set(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Sourced<bool> {
+    first_variable(env, names).map_or(Sourced::new(false, SettingSource::Default), |variable| variable.map(|_| true))
 }
 
 /// Reads the boolean setting `key` from the system file and the environment. An error counts as off, because
 /// `Settings::read` reports it.
-pub(super) fn is_on(key: &str) -> bool {
-    let read = || {
-        let mut layers = Layers::defaults()?;
-        layers.add_file(Path::new(SYSTEM_FILE))?;
-        layers.add_env(&std::env::vars_os().collect());
-        layers.required(key, parse_bool)
-    };
-    read().is_ok_and(|setting| setting.value)
+pub(super) fn is_setting_on(key: &str) -> bool {
+    let layers = Layers::read(Path::new(SYSTEM_SETTINGS_FILE), &std::env::vars_os().collect());
+    layers.and_then(|layers| layers.required(key, parse_bool)).is_ok_and(|setting| setting.value)
 }
 
 /// Returns `true` on the Linux console, whose font lacks most of the bars and arrows, and which has 16 colors.
-fn linux_console(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<bool>> {
-    let term = first_set(env, &["TERM"]).filter(|term| term.value == "linux")?;
+fn detect_linux_console(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<bool>> {
+    let term = first_variable(env, &["TERM"]).filter(|term| term.value == "linux")?;
     Some(term.map(|_| true))
 }
 
 fn default_theme(env: &BTreeMap<OsString, OsString>) -> Sourced<String> {
-    match linux_console(env) {
+    match detect_linux_console(env) {
         Some(console) => console.map(|_| "terminal".to_owned()),
         None => Sourced::new("default".to_owned(), SettingSource::Default),
     }
 }
 
 /// Returns whether the locale is not UTF-8. Without a locale, UTF-8 is assumed.
-fn ascii_locale(env: &BTreeMap<OsString, OsString>) -> Sourced<bool> {
-    match first_set(env, &["LC_ALL", "LC_CTYPE", "LANG"]) {
+fn locale_needs_ascii(env: &BTreeMap<OsString, OsString>) -> Sourced<bool> {
+    match first_variable(env, &["LC_ALL", "LC_CTYPE", "LANG"]) {
         Some(locale) => locale.map(|locale| {
             let locale = locale.to_ascii_lowercase();
             !(locale.contains("utf-8") || locale.contains("utf8"))
@@ -253,30 +238,36 @@ fn ascii_locale(env: &BTreeMap<OsString, OsString>) -> Sourced<bool> {
 struct Layers(Vec<BTreeMap<String, Sourced<String>>>);
 
 impl Layers {
-    fn defaults() -> Result<Self, SettingsError> {
+    /// Reads the built-in defaults, then `system_file`, then the `KRESCUE_*` variables.
+    fn read(system_file: &Path, env: &BTreeMap<OsString, OsString>) -> Result<Self, SettingsError> {
         let path = Path::new("default-settings.properties");
         let entries = super::decode_properties(path, DEFAULTS.as_bytes())?.entries.into_iter();
         let values = entries.map(|entry| (entry.key, Sourced::new(entry.value, SettingSource::Default)));
-        Ok(Self(vec![values.collect()]))
+        let mut layers = Self(vec![values.collect()]);
+        layers.add_file(system_file)?;
+        layers.add_env(env);
+        Ok(layers)
     }
 
-    fn keys(&self) -> impl Iterator<Item = &String> {
+    fn known_keys(&self) -> impl Iterator<Item = &String> {
+        // The defaults list every key.
         self.0.first().into_iter().flat_map(BTreeMap::keys)
     }
 
     /// Adds a file, if it exists.
     fn add_file(&mut self, path: &Path) -> Result<(), SettingsError> {
-        let Some(properties) = read_properties(path)? else {
+        let Some(properties) = read_optional_properties(path)? else {
             return Ok(());
         };
         let mut values = BTreeMap::new();
         for Property { key, value, line } in properties.entries {
             // The file is krescue's own, so a byte order mark does not hide the first key as it does in Java.
             let key = key.trim_start_matches("\u{ef}\u{bb}\u{bf}").to_owned();
+            // After a byte order mark, the parser takes a comment or an empty line for a setting.
             if line == 1 && (key.starts_with(['#', '!']) || (key.is_empty() && value.is_empty())) {
                 continue;
             }
-            if !self.keys().any(|known| *known == key) {
+            if !self.known_keys().any(|known| *known == key) {
                 return Err(SettingsError::UnknownKey { path: path.to_owned(), key });
             }
             let source = SettingSource::File { path: path.to_owned(), key: key.clone(), line };
@@ -293,7 +284,7 @@ impl Layers {
             let value = env.get(&OsString::from(&name))?.to_str()?.to_owned();
             Some((key.clone(), Sourced::new(value, SettingSource::Env { name })))
         };
-        let values = self.keys().filter_map(variable).collect();
+        let values = self.known_keys().filter_map(variable).collect();
         self.0.push(values);
     }
 
@@ -320,7 +311,7 @@ impl Layers {
     }
 
     /// Returns the source of the lowest layer in which `key` is true.
-    fn any_true(&self, key: &str) -> Result<Option<SettingSource>, SettingsError> {
+    fn first_true_source(&self, key: &str) -> Result<Option<SettingSource>, SettingsError> {
         for text in self.0.iter().filter_map(|layer| layer.get(key)) {
             if !text.value.trim().is_empty() && parse_value(key, text, parse_bool)?.value {
                 return Ok(Some(text.source.clone()));
@@ -372,7 +363,7 @@ mod tests {
         assert_eq!(settings.live_read_rate.value, 50 << 20);
         assert_eq!(settings.live_read_rate.source, SettingSource::Default);
         assert!(!settings.read_only.value && !settings.allow_write.value);
-        assert_eq!(settings.config, None);
+        assert_eq!(settings.config_file, None);
         assert!(settings.color.value);
     }
 

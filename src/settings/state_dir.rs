@@ -23,7 +23,7 @@ pub(super) fn default_dir(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<
         return Some(Sourced::new(xdg.join("krescue"), source));
     }
     let system = Path::new(SYSTEM_STATE);
-    if is_writable(system) {
+    if can_create_files_in(system) {
         return Some(Sourced::new(system.to_owned(), SettingSource::Default));
     }
     let home = var("HOME")?;
@@ -32,7 +32,7 @@ pub(super) fn default_dir(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<
 }
 
 /// Returns whether files can be created in `dir`, or whether a missing `dir` can be created. Nothing is written.
-pub(crate) fn is_writable(dir: &Path) -> bool {
+pub(crate) fn can_create_files_in(dir: &Path) -> bool {
     // The last ancestor of a relative path is the empty path, which does not exist.
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     dir.ancestors()
@@ -42,8 +42,8 @@ pub(crate) fn is_writable(dir: &Path) -> bool {
 
 /// Rejects a state dir inside a log dir, because Kafka does not start with an unknown directory there.
 pub(crate) fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) -> Result<(), SettingsError> {
-    let resolved = resolve(&state.value);
-    let Some(log_dir) = log_dirs.iter().find(|log_dir| resolved.starts_with(resolve(log_dir))) else {
+    let resolved = resolve_symlinks(&state.value);
+    let Some(log_dir) = log_dirs.iter().find(|log_dir| resolved.starts_with(resolve_symlinks(log_dir))) else {
         return Ok(());
     };
     let origin = state.source.clone();
@@ -54,7 +54,7 @@ pub(crate) fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) ->
 pub(crate) fn state_dir_warning(state: &Path) -> Option<String> {
     let absolute = std::path::absolute(state).ok()?;
     let existing = absolute.ancestors().find(|dir| dir.exists())?;
-    let place = match file_system(existing)? {
+    let place = match file_system_magic(existing)? {
         TMPFS_MAGIC => "a tmpfs: plans, jobs, saved scans and the quarantine are lost at a reboot",
         OVERLAYFS_MAGIC => {
             "a container's writable layer: plans, jobs, saved scans and the quarantine are lost with the container"
@@ -65,18 +65,17 @@ pub(crate) fn state_dir_warning(state: &Path) -> Option<String> {
 }
 
 pub fn is_tmpfs(dir: &Path) -> bool {
-    file_system(dir) == Some(TMPFS_MAGIC)
+    file_system_magic(dir) == Some(TMPFS_MAGIC)
 }
 
-/// Returns the magic number of a dir's file system.
-fn file_system(dir: &Path) -> Option<i64> {
+fn file_system_magic(dir: &Path) -> Option<i64> {
     #[expect(clippy::useless_conversion, reason = "the field's width depends on the target")]
     let kind = i64::try_from(statfs(dir).ok()?.f_type).ok();
     kind
 }
 
 /// Resolves the symlinks in the part of `path` that exists.
-fn resolve(path: &Path) -> PathBuf {
+fn resolve_symlinks(path: &Path) -> PathBuf {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     for existing in absolute.ancestors() {
         if let (Ok(real), Ok(rest)) = (existing.canonicalize(), absolute.strip_prefix(existing)) {

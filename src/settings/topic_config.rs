@@ -22,7 +22,7 @@ use crate::settings::input::read_input_text;
 use crate::terms::limits;
 
 /// Parts of the lines with which a tool, `kubectl` or the JVM reports that the command failed.
-const FAILURES: [&str; 5] = [
+const FAILURE_MESSAGES: [&str; 5] = [
     "Error while executing",
     "command terminated with exit code",
     "Error from server",
@@ -30,10 +30,10 @@ const FAILURES: [&str; 5] = [
     "non-zero return code",
 ];
 /// Words, in lower case, that show a failure if no setting follows them. If one does, the tool went on working.
-const LAST_WORDS: [&str; 9] =
+const FAILURE_WORDS: [&str; 9] =
     ["error", "exception", "killed", "terminated", "timed out", "disconnect", "broken pipe", "closed by", "reset by"];
-const FAILED: &str = "the command that wrote this file failed, so settings may be missing; run it again";
-const CUT_OFF: &str = "this line is cut off or wrapped; save the whole output to the file";
+const TOOL_FAILED_TEXT: &str = "the command that wrote this file failed, so settings may be missing; run it again";
+const CUT_OFF_TEXT: &str = "this line is cut off or wrapped; save the whole output to the file";
 /// The longest topic name that Kafka accepts.
 const MAX_TOPIC_LEN: usize = 249;
 
@@ -43,10 +43,8 @@ pub type Overrides = BTreeMap<String, String>;
 /// Applies the topic overrides that recovery depends on to `base`. The keys are topic-level names, such as
 /// `segment.bytes`.
 ///
-/// # Errors
-///
-/// Returns the key and the reason if Kafka would reject a value.
-pub(crate) fn apply_overrides<'a>(
+/// If Kafka would reject a value, the error is its key and the reason.
+pub(crate) fn apply_topic_overrides<'a>(
     base: RecoveryConfig,
     overrides: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> Result<RecoveryConfig, (String, String)> {
@@ -59,6 +57,7 @@ pub(crate) fn apply_overrides<'a>(
             Ok(number) if number >= at_least => Ok(number),
             _ => Err((key.to_owned(), format!("\"{value}\" is not an integer of at least {at_least}"))),
         };
+        // The minimums are Kafka's own.
         match key {
             "index.interval.bytes" => config.index_interval_bytes = number(0)?,
             "segment.index.bytes" => config.segment_index_bytes = number(4)?,
@@ -78,11 +77,7 @@ pub(crate) fn apply_overrides<'a>(
     Ok(config)
 }
 
-/// Parses the bytes of a file of topic overrides.
-///
-/// # Errors
-///
-/// Returns the line, counted from 1, and the reason why it cannot be used.
+/// Parses the bytes of a file of topic overrides. An error is the line number, counted from 1, and the cause.
 #[cfg(feature = "testing")]
 pub fn parse_topic_config(bytes: &[u8]) -> Result<BTreeMap<String, Overrides>, (usize, String)> {
     let text =
@@ -95,26 +90,26 @@ pub(crate) struct TopicConfigFile {
     pub(crate) path: PathBuf,
     pub(crate) topics: BTreeMap<String, TopicEntry>,
     /// Values that a later line replaces with a different one.
-    pub(crate) replaced: Vec<ReplacedValue>,
+    pub(crate) replaced_values: Vec<ReplacedValue>,
     /// Lines of `kafka-configs.sh --describe --all` that show a default of the broker that answered. They are not used,
     /// because this broker may have other defaults.
     pub(crate) broker_default_lines: Vec<usize>,
     /// Lines among the output of a Kafka tool that are no settings, such as warnings of the JVM.
-    pub(crate) other_lines: Vec<usize>,
+    pub(crate) noise_lines: Vec<usize>,
 }
 
 /// The settings that the file gives for one topic.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct TopicEntry {
     /// The first line that names the topic, counted from 1.
-    pub(crate) line: usize,
-    pub(crate) values: BTreeMap<String, LineValue>,
+    pub(crate) first_line: usize,
+    pub(crate) values: BTreeMap<String, ValueOnLine>,
     /// Whether a Kafka tool printed the entry. The tools print all overrides of a topic and spell its name correctly.
-    pub(crate) from_kafka_tool: bool,
+    pub(crate) is_from_kafka_tool: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LineValue {
+pub(crate) struct ValueOnLine {
     pub(crate) line: usize,
     pub(crate) value: String,
 }
@@ -124,7 +119,7 @@ pub(crate) struct LineValue {
 pub(crate) struct ReplacedValue {
     pub(crate) key: String,
     pub(crate) line: usize,
-    pub(crate) by_line: usize,
+    pub(crate) replacing_line: usize,
 }
 
 impl TopicConfigFile {
@@ -138,86 +133,80 @@ impl TopicConfigFile {
 
     /// Returns the overrides by topic, without line numbers.
     pub(crate) fn overrides(&self) -> BTreeMap<String, Overrides> {
-        let of_entry =
-            |entry: &TopicEntry| entry.values.iter().map(|(key, set)| (key.clone(), set.value.clone())).collect();
-        self.topics.iter().map(|(topic, entry)| (topic.clone(), of_entry(entry))).collect()
+        let pair = |(key, setting): (&String, &ValueOnLine)| (key.clone(), setting.value.clone());
+        self.topics.iter().map(|(topic, entry)| (topic.clone(), entry.values.iter().map(pair).collect())).collect()
     }
 
     /// Parses the text. An error is the line number, counted from 1, and the cause.
     fn parse(text: &str) -> Result<Self, (usize, String)> {
         let mut file = Self::default();
-        let mut heading = None;
+        let mut section_topic = None;
         // Text that was copied from a web page or a chat has non-breaking spaces.
         let text = text.replace('\u{a0}', " ");
         let has_tool_output = text.lines().any(is_tool_line);
+        // The first line that reports a failure and has no setting after it.
         let mut failed_at = None;
-        for (number, whole) in (1..).zip(text.split_inclusive('\n')) {
-            let line = whole.split('#').next().unwrap_or_default().trim();
-            if FAILURES.iter().any(|failure| line.contains(failure)) {
-                // `kafka-configs.sh` prints a heading first, so after a failure the topic would seem to have no
-                // overrides.
-                return Err((number, FAILED.to_owned()));
+        for (number, raw_line) in (1..).zip(text.split_inclusive('\n')) {
+            let line = raw_line.split('#').next().unwrap_or_default().trim();
+            if FAILURE_MESSAGES.iter().any(|failure| line.contains(failure)) {
+                // `kafka-configs.sh` prints the heading first, so the topic would seem to have no overrides.
+                return Err((number, TOOL_FAILED_TEXT.to_owned()));
             }
-            let is_unended = !whole.ends_with('\n') && line.contains("PartitionCount:");
-            if line.contains("Configs:") && (line.ends_with(',') || is_unended) {
-                return Err((number, CUT_OFF.to_owned()));
+            if is_cut_off(raw_line, line) {
+                return Err((number, CUT_OFF_TEXT.to_owned()));
             }
-            if has_tool_output && (is_other_output(line) || is_logged_setting(whole)) {
-                file.other_lines.push(number);
-                let lower = line.to_lowercase();
-                // log4j reports its own configuration as an error, and the tool works all the same.
-                let is_log4j = lower.contains("log4j") || lower.contains(" main error ");
-                if !is_log4j && LAST_WORDS.iter().any(|word| lower.contains(word)) {
+            if has_tool_output && (is_noise(line) || is_logged_setting(raw_line)) {
+                file.noise_lines.push(number);
+                if reports_failure(line) {
                     failed_at = failed_at.or(Some(number));
                 }
             } else if !line.is_empty() {
                 failed_at = None;
-                file.add_line(number, line, &mut heading).map_err(|cause| (number, cause))?;
+                file.add_line(number, line, &mut section_topic).map_err(|cause| (number, cause))?;
             }
         }
-        failed_at.map_or(Ok(file), |number| Err((number, FAILED.to_owned())))
+        failed_at.map_or(Ok(file), |number| Err((number, TOOL_FAILED_TEXT.to_owned())))
     }
 
-    /// Adds one line. `heading` is the topic of the `kafka-configs.sh` section that the line may belong to.
-    fn add_line<'a>(&mut self, number: usize, line: &'a str, heading: &mut Option<&'a str>) -> Result<(), String> {
+    /// Adds one line. `section` is the topic of the `kafka-configs.sh` section that the line may belong to.
+    fn add_line<'a>(&mut self, number: usize, line: &'a str, section: &mut Option<&'a str>) -> Result<(), String> {
         if let Some((pair, synonyms)) = line.split_once(" sensitive=") {
-            let topic = heading.ok_or(
+            let topic = section.ok_or(
                 "this kafka-configs.sh line names no topic; keep the line \"Dynamic configs for topic NAME are:\" above it",
             )?;
             if is_broker_default(synonyms) {
                 self.broker_default_lines.push(number);
                 return Ok(());
             }
-            let (key, value) = pair.split_once('=').ok_or_else(|| not_a_pair(pair))?;
+            let (key, value) = pair.split_once('=').ok_or_else(|| not_a_pair_text(pair))?;
             let key = key.split_whitespace().next_back().unwrap_or_default();
-            return self.add(number, topic, vec![(key, value.to_owned())], true);
+            return self.add_from_kafka_tool(number, topic, vec![(key, value.to_owned())]);
         }
-        *heading = kafka_configs_heading(line);
-        if let Some(topic) = *heading {
-            return self.add(number, topic, Vec::new(), true);
+        *section = kafka_configs_heading(line);
+        if let Some(topic) = *section {
+            return self.add_from_kafka_tool(number, topic, Vec::new());
         }
         // `kafka-configs.sh --zookeeper` prints a topic on one line.
         if let Some((_, rest)) = line.split_once("Configs for topic '")
             && let Some((topic, list)) = rest.split_once("' are")
         {
-            return self.add(number, topic, split_pairs(list)?, true);
+            return self.add_from_kafka_tool(number, topic, split_pairs(list)?);
         }
         if let Some((_, rest)) = line.split_once("Topic:") {
             return self.add_kafka_topics_line(number, rest);
         }
         let (topic, list) =
             line.split_once(char::is_whitespace).ok_or("not of the form TOPIC KEY=VALUE[,KEY=VALUE]")?;
-        self.add(number, topic, split_pairs(list)?, false)
+        self.add_pairs(number, topic, split_pairs(list)?).map(drop)
     }
 
     /// Adds a line of `kafka-topics.sh --describe`, given without its leading `Topic:`.
     fn add_kafka_topics_line(&mut self, number: usize, rest: &str) -> Result<(), String> {
-        let topic = rest.split_whitespace().next();
-        let topic = topic.ok_or("no topic name after \"Topic:\"")?;
+        let topic = rest.split_whitespace().next().ok_or("no topic name after \"Topic:\"")?;
         match rest.split_once("Configs:") {
             Some((_, list)) => {
                 let list = list.split("MarkedForDeletion:").next().unwrap_or_default();
-                self.add(number, topic, split_pairs(list)?, true)
+                self.add_from_kafka_tool(number, topic, split_pairs(list)?)
             }
             // The line of a partition carries no settings.
             None if rest.contains("Partition:") => Ok(()),
@@ -225,26 +214,31 @@ impl TopicConfigFile {
         }
     }
 
-    fn add(
-        &mut self,
-        line: usize,
-        topic: &str,
-        pairs: Vec<(&str, String)>,
-        from_kafka_tool: bool,
-    ) -> Result<(), String> {
+    fn add_from_kafka_tool(&mut self, line: usize, topic: &str, pairs: Vec<(&str, String)>) -> Result<(), String> {
+        self.add_pairs(line, topic, pairs)?.is_from_kafka_tool = true;
+        Ok(())
+    }
+
+    /// Checks the settings that one line gives a topic, and adds them to the topic's entry, which it returns.
+    fn add_pairs(&mut self, line: usize, topic: &str, pairs: Vec<(&str, String)>) -> Result<&mut TopicEntry, String> {
         check_topic_name(topic)?;
         let values = pairs.iter().map(|(key, value)| (*key, value.as_str()));
-        apply_overrides(RecoveryConfig::default(), values).map_err(|(key, cause)| format!("{key}: {cause}"))?;
-        let entry = self.topics.entry(topic.to_owned());
-        let entry = entry.or_insert_with(|| TopicEntry { line, ..TopicEntry::default() });
-        entry.from_kafka_tool |= from_kafka_tool;
+        apply_topic_overrides(RecoveryConfig::default(), values).map_err(|(key, cause)| format!("{key}: {cause}"))?;
+        let entry = self
+            .topics
+            .entry(topic.to_owned())
+            .or_insert_with(|| TopicEntry { first_line: line, ..TopicEntry::default() });
         for (key, value) in pairs {
-            if let Some(earlier) = entry.values.get(key).filter(|set| set.value != value) {
-                self.replaced.push(ReplacedValue { key: key.to_owned(), line: earlier.line, by_line: line });
+            if let Some(earlier) = entry.values.get(key).filter(|setting| setting.value != value) {
+                self.replaced_values.push(ReplacedValue {
+                    key: key.to_owned(),
+                    line: earlier.line,
+                    replacing_line: line,
+                });
             }
-            entry.values.insert(key.to_owned(), LineValue { line, value });
+            entry.values.insert(key.to_owned(), ValueOnLine { line, value });
         }
-        Ok(())
+        Ok(entry)
     }
 }
 
@@ -257,11 +251,12 @@ fn kafka_configs_heading(line: &str) -> Option<&str> {
 
 /// Checks whether `kafka-configs.sh` or `kafka-topics.sh` printed a line.
 fn is_tool_line(line: &str) -> bool {
+    // The headings have both "Configs for" and "configs for".
     line.contains("onfigs for ") || line.contains(" sensitive=") || line.contains("Topic:") || line.contains("Configs:")
 }
 
 /// Checks whether a line among a tool's output is noise, such as a JVM warning, and no setting or wrapped part of one.
-fn is_other_output(line: &str) -> bool {
+fn is_noise(line: &str) -> bool {
     let is_setting = |word: &str| {
         let key = word.split(['=', ':']).next().unwrap_or_default();
         let is_key = key.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'.');
@@ -277,6 +272,19 @@ fn is_other_output(line: &str) -> bool {
         && !is_tool_line(line)
         && !is_fragment
         && (is_logfmt || !words.any(|word| is_setting(word) && word != "="))
+}
+
+/// Checks whether a line of `kafka-topics.sh` ends inside its list of settings, or may do so because it has no newline.
+fn is_cut_off(raw_line: &str, line: &str) -> bool {
+    let lacks_newline = !raw_line.ends_with('\n') && line.contains("PartitionCount:");
+    line.contains("Configs:") && (line.ends_with(',') || lacks_newline)
+}
+
+fn reports_failure(line: &str) -> bool {
+    let line = line.to_lowercase();
+    // log4j reports its own configuration as an error, and the tool works all the same.
+    let is_log4j = line.contains("log4j") || line.contains(" main error ");
+    !is_log4j && FAILURE_WORDS.iter().any(|word| line.contains(word))
 }
 
 /// Checks whether a line is one of the indented `KEY = VALUE` lines with which a Java client logs its settings.
@@ -304,19 +312,18 @@ fn check_topic_name(topic: &str) -> Result<(), String> {
 /// Splits `KEY=VALUE,KEY=VALUE`. A part without `=` continues a list value, as in `cleanup.policy=compact,delete`.
 fn split_pairs(list: &str) -> Result<Vec<(&str, String)>, String> {
     let mut pairs: Vec<(&str, String)> = Vec::new();
-    let parts = list.split(',').map(str::trim);
-    for part in parts.filter(|part| !part.is_empty()) {
+    for part in list.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         match (part.split_once('='), pairs.last_mut()) {
             (Some((_, value)), _) if value.contains('=') => {
                 return Err(format!("{part:?} holds more than one setting; separate settings with commas"));
             }
-            (Some(("", _)), _) => return Err(not_a_pair(part)),
+            (Some(("", _)), _) => return Err(not_a_pair_text(part)),
             (Some((key, value)), _) => pairs.push((key.trim(), value.trim().to_owned())),
             (None, Some((key, value))) if takes_list(key) => {
                 value.push(',');
                 value.push_str(part);
             }
-            (None, _) => return Err(not_a_pair(part)),
+            (None, _) => return Err(not_a_pair_text(part)),
         }
     }
     Ok(pairs)
@@ -327,7 +334,7 @@ fn takes_list(key: &str) -> bool {
     key.ends_with("cleanup.policy") || key.ends_with(".throttled.replicas") || key.starts_with("confluent.")
 }
 
-fn not_a_pair(part: &str) -> String {
+fn not_a_pair_text(part: &str) -> String {
     format!("{part:?} is not of the form KEY=VALUE")
 }
 
@@ -341,7 +348,7 @@ mod tests {
             [("segment.bytes", "1048576"), ("internal.segment.bytes", "20000")],
             [("internal.segment.bytes", "20000"), ("segment.bytes", "1048576")],
         ] {
-            let config = apply_overrides(RecoveryConfig::default(), pairs).unwrap();
+            let config = apply_topic_overrides(RecoveryConfig::default(), pairs).unwrap();
             assert_eq!(config.segment_bytes, 20_000);
         }
     }
@@ -413,7 +420,7 @@ mod tests {
     fn a_replaced_value_is_recorded() {
         let text = "a retention.ms=1\na retention.ms=1\na retention.ms=2\n";
         let file = TopicConfigFile::parse(text).unwrap();
-        let lines: Vec<_> = file.replaced.iter().map(|r| (r.line, r.by_line)).collect();
+        let lines: Vec<_> = file.replaced_values.iter().map(|r| (r.line, r.replacing_line)).collect();
         assert_eq!(lines, [(2, 3)]);
     }
 

@@ -1,4 +1,6 @@
-//! The offer to connect as the broker does to its peers, whose words differ between the front ends.
+//! The hint that krescue can log in to the cluster with the broker's own credentials, which is called the *offer*.
+//!
+//! The hint is process-wide state, because any layer may add it to an error, but only the front end can word it.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,8 +10,8 @@ pub(crate) const LOGIN_KEY: char = 'L';
 /// What the offer is for, as a command in lower case.
 pub(crate) const PURPOSE: &str = "connect as the broker does to its peers";
 
-static STEP: OnceLock<String> = OnceLock::new();
-static IS_OPEN: AtomicBool = AtomicBool::new(false);
+static HINT: OnceLock<String> = OnceLock::new();
+static HAS_OFFER: AtomicBool = AtomicBool::new(false);
 
 /// What the broker's own login would add to a connection that has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -25,28 +27,28 @@ pub(crate) enum LoginOffer {
 
 /// Sets the sentence that shows the operator how to take the offer, for the rest of this process.
 pub(crate) fn set_step(sentence: String) {
-    STEP.get_or_init(|| sentence);
+    HINT.get_or_init(|| sentence);
 }
 
 /// Records the offer of the broker that this process has last connected to.
 pub(crate) fn set_offer(offer: LoginOffer) {
-    IS_OPEN.store(offer != LoginOffer::Nothing, Ordering::Relaxed);
+    HAS_OFFER.store(offer != LoginOffer::Nothing, Ordering::Relaxed);
 }
 
-/// Returns the next step after an error that a login would avoid. It is `None` if the broker has none to offer.
+/// Returns the hint for an error that a login would avoid. It is `None` if the broker has none to offer.
 pub(crate) fn step() -> Option<&'static str> {
-    if !IS_OPEN.load(Ordering::Relaxed) {
+    if !HAS_OFFER.load(Ordering::Relaxed) {
         return None;
     }
-    STEP.get().map(String::as_str)
+    HINT.get().map(String::as_str)
 }
 
-/// Returns the next step for a topic that the cluster does not list. It is empty if the broker has no login to offer.
+/// Returns the hint for a topic that the cluster does not list. It is empty if the broker has no login to offer.
 pub(crate) fn step_for_hidden_topic() -> String {
-    step().map_or_default(|step| format!("ACLs may hide the topic from the anonymous user. {step}"))
+    step().map_or_default(|hint| format!("ACLs may hide the topic from the anonymous user. {hint}"))
 }
 
-/// Returns the next step for a report, which may be stored and so must not repeat this run's arguments.
+/// Returns the hint for a report, which may be stored and so must not repeat this run's arguments.
 pub(crate) fn general_step() -> String {
     format!("To {PURPOSE}, pass --broker-login, or press {LOGIN_KEY} in the dashboard.")
 }

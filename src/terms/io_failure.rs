@@ -3,10 +3,10 @@
 use nix::libc::{EACCES, EBADMSG, EIO, ENOENT, EUCLEAN};
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// How the message of a call that got no answer begins its cause.
+/// The start of the cause in the message of a call that got no answer.
 pub(crate) const DISK_HANGS: &str = "the disk hangs";
 
-/// The words that a finding may have before the error.
+/// The words that may precede the error in the text of a finding, which is one anomaly that a scan reports.
 pub(crate) mod lead_in {
     pub(crate) const METADATA_UNCHECKED: &str = "The metadata log was not checked in full: ";
     pub(crate) const INDEX: &str = "Corrupt index: ";
@@ -23,9 +23,7 @@ pub(crate) enum IoFailure {
 
 impl IoFailure {
     pub(crate) const BAD_SECTOR: Self = Self::Errno(EIO);
-
     pub(crate) const DENIED: Self = Self::Errno(EACCES);
-
     pub(crate) const NOT_FOUND: Self = Self::Errno(ENOENT);
 
     /// Checks whether the disk hangs, cannot read, or has a corrupt file system.
@@ -57,7 +55,8 @@ impl FileError {
         Self { message: format!("{lead_in}{self}"), failure: self.failure }
     }
 
-    /// Reads the error at the start of a stored text. Only the part after the last colon counts, which no path reaches.
+    /// Parses the error at the start of a stored text. The cause is read only after the last colon, so that a path
+    /// cannot imitate one.
     ///
     /// ```text
     /// [LEAD-IN]cannot ACTION PATH: DESCRIPTION (os error ERRNO)[. SENTENCES WITHOUT A PATH OR A COLON]

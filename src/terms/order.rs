@@ -45,7 +45,7 @@ fn sorted_indexes(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering)
     indexes
 }
 
-/// Moves each item to its place by following the cycles of the permutation.
+/// Moves each item to its place by following the cycles of the permutation. A finished place becomes its own source.
 fn permute(mut sources: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
     for start in 0..sources.len() {
         let mut place = start;

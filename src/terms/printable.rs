@@ -35,30 +35,32 @@ pub(crate) fn printable(text: &str) -> Cow<'_, str> {
 ///
 /// A run of zeros, which a power loss leaves, is written as `<80 zero bytes>`.
 pub(crate) fn excerpt(text: &str, max: usize) -> Cow<'_, str> {
-    const RUN: &str = "\0\0\0\0";
-    if text.len() <= max && !text.contains(RUN) {
+    const SHORTEST_ZERO_RUN: &str = "\0\0\0\0";
+    if text.len() <= max && !text.contains(SHORTEST_ZERO_RUN) {
         return Cow::Borrowed(text);
     }
-    let mut shown = String::new();
+    let mut result = String::new();
     let mut count = 0;
     let mut rest = text;
     while count < max
         && let Some(c) = rest.chars().next()
     {
-        if rest.starts_with(RUN) {
-            let after = rest.trim_start_matches('\0');
-            let run = format!("<{} zero bytes>", rest.len() - after.len());
-            shown.push_str(&run);
-            (count, rest) = (count + run.len(), after);
+        if rest.starts_with(SHORTEST_ZERO_RUN) {
+            let after_zeros = rest.trim_start_matches('\0');
+            let label = format!("<{} zero bytes>", rest.len() - after_zeros.len());
+            result.push_str(&label);
+            count += label.len();
+            rest = after_zeros;
         } else {
-            shown.push(c);
-            (count, rest) = (count + 1, rest.split_at(c.len_utf8()).1);
+            result.push(c);
+            count += 1;
+            rest = rest.split_at(c.len_utf8()).1;
         }
     }
     if !rest.is_empty() {
-        let _ = write!(shown, "... ({} more bytes)", rest.len());
+        let _ = write!(result, "... ({} more bytes)", rest.len());
     }
-    Cow::Owned(shown)
+    Cow::Owned(result)
 }
 
 #[cfg(test)]

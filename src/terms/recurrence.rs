@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::Timestamp;
 
 /// A pause of this many ms ends a series. Earlier events no longer count.
-const SERIES_PAUSE_MS: i64 = 1_800_000;
+const SERIES_END_MS: i64 = 1_800_000;
 /// The number of pauses that show the rhythm of a series.
 const KEPT_PAUSES: usize = 8;
 /// Events less than this many ms apart come from one attempt, and show no rhythm.
@@ -14,19 +14,20 @@ const MIN_PAUSE_MS: i64 = 200;
 const MISSED_PAUSES: i64 = 3;
 const SLACK_MS: i64 = 5000;
 
-/// The newest series of an event.
+/// The newest series of an event: its occurrences since the last long pause.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Recurrence {
     count: u64,
     first_ms: i64,
     last_ms: i64,
+    /// The times between the newest events in ms, newest first.
     pauses: VecDeque<i64>,
 }
 
 impl Recurrence {
     pub(crate) fn add(&mut self, at: Timestamp) {
         let pause = at.0.saturating_sub(self.last_ms);
-        if self.count == 0 || pause > SERIES_PAUSE_MS {
+        if self.count == 0 || pause > SERIES_END_MS {
             *self = Self { first_ms: at.0, ..Self::default() };
         } else if pause >= MIN_PAUSE_MS {
             self.pauses.push_front(pause);
@@ -51,14 +52,14 @@ impl Recurrence {
 
     /// Checks whether the silence before `now` fits the rhythm of the series, and is at most `max_silence_ms` long.
     pub(crate) fn is_ongoing(&self, now: Timestamp, max_silence_ms: i64) -> bool {
-        let usual = self.pauses.iter().max().map(|pause| pause * MISSED_PAUSES + SLACK_MS);
-        now.0.saturating_sub(self.last_ms) <= usual.unwrap_or(i64::MAX).min(max_silence_ms)
+        let expected_silence = self.pauses.iter().max().map(|pause| pause * MISSED_PAUSES + SLACK_MS);
+        now.0.saturating_sub(self.last_ms) <= expected_silence.unwrap_or(i64::MAX).min(max_silence_ms)
     }
 
     /// Returns the series without its longest pause, if two others remain. One stray event then sets no rhythm.
     pub(crate) fn without_longest_pause(&self) -> Self {
         let mut series = self.clone();
-        let longest = self.pauses.iter().enumerate().max_by_key(|pause| pause.1);
+        let longest = self.pauses.iter().enumerate().max_by_key(|(_, pause)| **pause);
         if self.pauses.len() > 2
             && let Some((index, _)) = longest
         {

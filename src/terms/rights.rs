@@ -1,17 +1,16 @@
-//! Words the advice for missing rights, which differs for root.
+//! Chooses what to suggest after "permission denied". Root must not be told to run krescue as root.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 static IS_ROOT: AtomicBool = AtomicBool::new(false);
 
-/// Records whether the reader of the advice is root.
+/// Records whether krescue runs as root, for the rest of this process.
 pub(crate) fn set_root(is_root: bool) {
     IS_ROOT.store(is_root, Ordering::Relaxed);
 }
 
-/// Returns the advice that fits the reader.
-pub(crate) fn by_user(ordinary: &'static str, root: &'static str) -> &'static str {
-    if IS_ROOT.load(Ordering::Relaxed) { root } else { ordinary }
+pub(crate) fn by_user(for_other_user: &'static str, for_root: &'static str) -> &'static str {
+    if IS_ROOT.load(Ordering::Relaxed) { for_root } else { for_other_user }
 }
 
 /// Returns `advice`, or for root what else can deny access. Neither has a final period.

@@ -26,13 +26,13 @@ pub(crate) fn quote(word: impl AsRef<OsStr>) -> String {
         let mut rest = chunk.valid();
         while !rest.is_empty() {
             let (text, after) = rest.split_at(rest.find(is_unprintable).unwrap_or(rest.len()));
-            let controls = after.find(|c| !is_unprintable(c)).unwrap_or(after.len());
-            let (controls, after) = after.split_at(controls);
-            push_text(&mut quoted, text);
-            push_bytes(&mut quoted, controls.as_bytes());
+            let controls_len = after.find(|c| !is_unprintable(c)).unwrap_or(after.len());
+            let (controls, after) = after.split_at(controls_len);
+            push_quoted(&mut quoted, text);
+            push_hex_escaped(&mut quoted, controls.as_bytes());
             rest = after;
         }
-        push_bytes(&mut quoted, chunk.invalid());
+        push_hex_escaped(&mut quoted, chunk.invalid());
     }
     quoted
 }
@@ -93,14 +93,14 @@ fn is_ordinary(word: &str) -> bool {
     !word.is_empty() && !word.starts_with('=') && word.chars().all(plain)
 }
 
-fn push_text(quoted: &mut String, text: &str) {
+fn push_quoted(quoted: &mut String, text: &str) {
     if !text.is_empty() {
         // `shlex` refuses only NUL, which is unprintable and so never reaches it.
         quoted.push_str(&shlex::try_quote(text).unwrap_or_default());
     }
 }
 
-fn push_bytes(quoted: &mut String, bytes: &[u8]) {
+fn push_hex_escaped(quoted: &mut String, bytes: &[u8]) {
     if !bytes.is_empty() {
         quoted.push_str("$'");
         for byte in bytes {

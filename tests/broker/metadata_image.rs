@@ -126,7 +126,7 @@ fn image_of_a_plain_broker(kafka: &Arc<Kafka>, controller: &Broker) -> MetadataI
     plain.kill();
     let dir = folder.join("data1/__cluster_metadata-0");
     let read = read_metadata_dir(&RealStorage, &dir, None).unwrap().unwrap();
-    assert_eq!(read.findings, []);
+    assert_eq!(read.anomalies, []);
     read.image
 }
 

@@ -6,13 +6,13 @@ use tempfile::TempDir;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::facts::NOW;
-use crate::check::report::Stage;
+use crate::check::report::ReportStage;
 use crate::dashboard::action::Action;
 use crate::dashboard::action::Operation;
 use crate::dashboard::event::Event;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::run::workers::message::Message;
-use crate::dashboard::run::{Dashboard, Opening, Show};
+use crate::dashboard::run::{Dashboard, DashboardMode, DashboardOptions};
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::World;
@@ -55,30 +55,30 @@ impl EventLoop {
         let context = Context {
             settings: Settings::read(&folder.path().join("none"), std::env::vars_os().take(0), &flags).unwrap(),
             now: tree.now,
-            now_given: true,
-            whose: DataOrigin::Demo,
-            host: "kafka-07".to_owned(),
+            is_now_given: true,
+            data_origin: DataOrigin::Demo,
+            host_name: "kafka-07".to_owned(),
             mirror: crate::ops::mirror::MirrorSources::default(),
             bootstrap: None,
             command_config: None,
         };
-        let (mut dashboard, messages) = Dashboard::new(&mut Opening {
+        let (mut dashboard, messages) = Dashboard::new(&mut DashboardOptions {
             candidates: find_candidates(&context).unwrap().candidates,
             context,
             notes: Vec::new(),
-            look: Appearance { theme: Theme::built_in(false), charset: Charset::Ascii, log_times: false },
-            remote: false,
-            show: Show::Host,
+            appearance: Appearance { theme: Theme::built_in(false), charset: Charset::Ascii, shows_event_times: false },
+            is_remote: false,
+            mode: DashboardMode::Host,
         });
         dashboard.state.view.pane = crate::dashboard::action::PaneId::Recovery;
         dashboard.state.now = NOW;
         dashboard.state.setup.zone = jiff::tz::TimeZone::UTC;
-        dashboard.start(Show::Host);
+        dashboard.start(DashboardMode::Host);
         Self { dashboard, messages, labels: Vec::new(), folder }
     }
 
     pub(super) fn banner(&self) -> HostVerdict {
-        HostVerdict::of(&self.dashboard.state)
+        HostVerdict::from_state(&self.dashboard.state)
     }
 
     pub(super) fn run_until(&mut self, is_done: impl Fn(&World) -> bool) {
@@ -118,13 +118,13 @@ impl EventLoop {
         }
     }
 
-    pub(super) fn run_to(&mut self, stage: Stage) {
+    pub(super) fn run_to(&mut self, stage: ReportStage) {
         self.run_until(|world| world.logs.report().is_some_and(|report| report.stage == stage));
     }
 
     pub(super) fn act(&mut self, operation: Operation) {
         let action = Action::Do(operation);
         let at = self.dashboard.state.now;
-        self.dashboard.update(Event::Action { action, at });
+        self.dashboard.apply_event(Event::Action { action, at });
     }
 }

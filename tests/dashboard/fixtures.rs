@@ -6,13 +6,13 @@ use std::sync::{Arc, LazyLock};
 use super::event_loop::EventLoop;
 use super::facts::NOW;
 use super::session::{SIZES, Session};
-use crate::check::report::Stage;
+use crate::check::report::ReportStage;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::run::workers::message::{CheckMessage, Message};
 use crate::dashboard::state::State;
-use crate::dashboard::state::view::Pending;
+use crate::dashboard::state::view::PendingAction;
 use crate::metadata::LogConfig;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::{HandOver, OnLoss, parse_partition};
@@ -36,7 +36,7 @@ impl DrivenSession {
             damage(&folder.join("data2"));
         });
         event_loop.run_filtered(
-            |state| state.world.logs.report().is_some_and(|report| report.stage == Stage::Complete),
+            |state| state.world.logs.report().is_some_and(|report| report.stage == ReportStage::Complete),
             make_repeatable,
         );
         let mut session = Session::new();
@@ -54,7 +54,7 @@ impl DrivenSession {
             log.limits =
                 RetentionLimits::of(&log.facts.topic_partition.topic, &LogConfig::default(), BrokerRules::default());
         }
-        self.session.event(Event::Retention(Ok(facts)));
+        self.session.event(Event::RetentionRead(Ok(facts)));
         self
     }
 
@@ -73,8 +73,11 @@ impl DrivenSession {
             )
         });
         self.run(effects, |State { view, .. }| {
-            let has_bytes = view.detail.as_ref().is_none_or(|detail| detail.asked.is_none() || detail.bytes.is_some());
-            has_bytes && view.dialogs.request.is_none() && view.pending == Pending::Nothing
+            let has_bytes = view
+                .partition_detail
+                .as_ref()
+                .is_none_or(|detail| detail.requested_position.is_none() || detail.bytes.is_some());
+            has_bytes && view.dialogs.pending_request.is_none() && view.pending == PendingAction::Nothing
         });
     }
 
@@ -89,7 +92,7 @@ impl DrivenSession {
         std::mem::swap(state, &mut event_loop.dashboard.state);
         // A plan for a given time is never stored. These sessions confirm plans, but apply none.
         if let Some(shown) = &mut state.world.plan {
-            shown.unstored = None;
+            shown.why_not_stored = None;
         }
     }
 
@@ -104,7 +107,7 @@ impl DrivenSession {
             }
             recovery.partitions.push(partition);
         }
-        let request = Request::Recover(recovery.preferring(HandOver::Verify));
+        let request = Request::Recover(recovery.with_preferred_hand_over(HandOver::Verify));
         self.event_loop.dashboard.start_planning(request);
         self.run(Vec::new(), |state| state.world.plan.is_some());
         std::mem::replace(&mut self.session.state, before)
@@ -125,23 +128,23 @@ fn make_repeatable(state: &mut State, message: &mut Message) -> bool {
         Message::Check(_, CheckMessage::Progress(events)) => {
             for event in events {
                 if let (Event::Progress { at, .. }, Some(work)) = (event, &mut state.world.work) {
-                    (*at, work.started, work.at) = (NOW, NOW, NOW);
+                    (*at, work.started_at, work.updated_at) = (NOW, NOW, NOW);
                 }
             }
         }
         Message::Event(event) => match event {
-            Event::Opened(broker) => broker.at = state.now,
+            Event::BrokerOpened(broker) => broker.at = state.now,
             Event::Planned { at, .. } => *at = state.now,
             Event::PlanFailed(cause) => panic!("{cause}"),
-            Event::Volumes(_)
+            Event::VolumesMeasured(_)
             | Event::StoredUsage(_)
             | Event::SpaceMeasured { .. }
             | Event::Reclaimable(_)
-            | Event::Retention(_)
-            | Event::BackupPlace(_)
+            | Event::RetentionRead(_)
+            | Event::BackupVolume(_)
             | Event::ClusterLost { .. }
             | Event::StoredReplicas(_)
-            | Event::Pressures(_) => return false,
+            | Event::WalkEnded(_) => return false,
             _ => {}
         },
         _ => {}

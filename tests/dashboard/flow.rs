@@ -15,7 +15,7 @@ use crate::present::offline::request::Request;
 use crate::terms::{LeaderEpoch, Offset};
 
 fn apply(session: &Session) -> Effect {
-    Effect::Apply { plan: hash(session) }
+    Effect::Apply { plan_hash: hash(session) }
 }
 
 fn armed_with(plan: Plan) -> Session {
@@ -74,7 +74,7 @@ fn the_menu_decides_on_the_open_partition() {
     assert_eq!(recovery.partitions, [partition]);
     let mut session = crashed();
     session.type_keys(":payments-1\n:leave\n");
-    assert!(session.state.selected_log().unwrap().is_postponed);
+    assert!(session.state.selected_partition_row().unwrap().is_postponed);
     assert!(session.screen(120, 32).contains("DO NOT START"));
 }
 
@@ -136,9 +136,9 @@ fn write_mode_ends_after_ten_idle_minutes() {
     session.later(9 * 60_000);
     session.type_keys("j");
     session.later(9 * 60_000);
-    assert!(session.state.session.is_armed());
+    assert!(session.state.session.is_write_enabled());
     session.later(60_000);
-    assert!(!session.state.session.is_armed());
+    assert!(!session.state.session.is_write_enabled());
 }
 
 #[test]
@@ -146,13 +146,16 @@ fn quitting_asks_while_something_runs() {
     let mut session = with_plan(Plan::Trim);
     session.type_keys("q");
     assert_eq!(requests(&mut session), [Effect::Quit]);
-    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: hash(&session) }, at: NOW });
+    session.event(Event::WorkStarted {
+        kind: WorkKind::Apply { job: "J".to_owned(), plan_hash: hash(&session) },
+        at: NOW,
+    });
     session.type_keys("q");
     assert_eq!(requests(&mut session), []);
     session.press(KeyCode::Esc);
     session.type_keys("qt");
     assert_eq!(requests(&mut session), [Effect::StopJob { job: "J".to_owned() }]);
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Stopped }));
+    session.event(Event::WorkReported(JobEvent::Ended { outcome: JobOutcome::Stopped }));
     assert_eq!(requests(&mut session), [Effect::Quit]);
 }
 
@@ -170,7 +173,7 @@ fn letters_typed_into_a_line_are_not_commands() {
     let mut session = crashed();
     session.type_keys("/qxq");
     assert_eq!(requests(&mut session), []);
-    assert_eq!(session.state.view.table.filter.text(), "qxq");
+    assert_eq!(session.state.view.recovery_table.filter.text(), "qxq");
     session.press(KeyCode::Esc);
     session.type_keys(":qq");
     assert_eq!(requests(&mut session), []);
@@ -210,9 +213,9 @@ fn a_hand_over_is_chosen_in_the_plan() {
 #[test]
 fn the_result_of_a_job_outlasts_a_slow_check() {
     let mut session = armed_with(Plan::Indexes);
-    let kind = WorkKind::Apply { job: "1".to_owned(), plan: hash(&session) };
+    let kind = WorkKind::Apply { job: "1".to_owned(), plan_hash: hash(&session) };
     session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
+    session.event(Event::WorkReported(JobEvent::Ended { outcome: JobOutcome::Done }));
     session.later(60_000);
     assert!(session.state.view.notice.is_some());
     session.type_keys("2");

@@ -45,8 +45,8 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     session.later(PROMPT_GUARD_MS);
     session.type_keys("2 partitions 208 records\n");
     let plan = hash(session);
-    assert_eq!(session.take_acts(), [Effect::Apply { plan }]);
-    assert!(!session.state.session.is_armed());
+    assert_eq!(session.take_acts(), [Effect::Apply { plan_hash: plan }]);
+    assert!(!session.state.session.is_write_enabled());
     assert_eq!(session.state.view.pane, PaneId::Overview);
 }
 
@@ -76,11 +76,11 @@ fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
         for keys in steps {
             host.press(keys);
         }
-        while host.session.state.view.top().is_some() {
+        while host.session.state.view.top_overlay().is_some() {
             host.session.press(KeyCode::Esc);
         }
         assert_eq!(host.session.screen(120, 32), before, "{steps:?}");
-        assert!(!host.session.state.session.is_armed());
+        assert!(!host.session.state.session.is_write_enabled());
         assert!(host.session.state.world.plan.is_none());
     }
 }
@@ -160,16 +160,16 @@ fn write_mode_that_was_enabled_in_a_plan_ends_with_it() {
     for keys in ["w", ":write\n"] {
         let mut session = with_plan(Plan::Trim);
         session.type_keys(&format!(":plan\n{keys}"));
-        assert!(session.state.session.is_armed(), "{keys}");
+        assert!(session.state.session.is_write_enabled(), "{keys}");
         assert_eq!(is_confirming(&session), keys == "w");
         session.press(KeyCode::Esc);
-        assert!(!session.state.session.is_armed(), "{keys}");
+        assert!(!session.state.session.is_write_enabled(), "{keys}");
     }
     let mut session = with_plan(Plan::Trim);
     session.type_keys(":write\n:plan\nw");
     session.press(KeyCode::Esc);
     session.press(KeyCode::Esc);
-    assert!(session.state.session.is_armed());
+    assert!(session.state.session.is_write_enabled());
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
     session.type_keys(":plan\n?");
     session.assert_readable("Go back. A form keeps its values");
     session.press(KeyCode::Esc);
-    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
+    assert!(matches!(session.state.view.top_overlay(), Some(Overlay::Plan(_))));
 }
 
 #[test]

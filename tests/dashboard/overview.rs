@@ -76,7 +76,7 @@ fn a_long_notice_is_shown_whole_and_the_keys_stay() {
 #[test]
 fn a_long_host_name_hides_neither_the_state_nor_the_mode() {
     let mut session = crashed();
-    session.state.setup.host = format!("kafka-07.{}.example.org", "subdomain.".repeat(12));
+    session.state.setup.host_name = format!("kafka-07.{}.example.org", "subdomain.".repeat(12));
 
     for text in ["broker 1 on kafka-07", "STOPPED (crashed)", "READ-ONLY"] {
         session.assert_readable(text);
@@ -109,7 +109,7 @@ fn sizes_that_are_older_than_five_seconds_show_their_age() {
             crash_cost: None,
             open_files: None,
         });
-        session.event(Event::Sampled(HostSample { dirs: dirs.map(Into::into).collect(), now }));
+        session.event(Event::HostSampled(HostSample { dirs: dirs.map(Into::into).collect(), now }));
         for (width, height) in SIZES {
             let screen = session.screen(width, height);
             assert!(PANES[..3].iter().all(|(_, title)| screen.contains(&format!("{title} {mark}"))), "{screen}");

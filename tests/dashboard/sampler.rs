@@ -58,9 +58,10 @@ impl Broker {
     }
 
     /// Returns a sample, with the dirs listed and the files opened for it.
-    fn sample(&mut self, open: Option<&str>) -> (LogDirSample, (usize, usize)) {
+    fn sample(&mut self, on_screen: Option<&str>) -> (LogDirSample, (usize, usize)) {
         let disk = Counting::default();
-        let sample = self.sampler.sample(&disk, SampleRequest { now: LATER, open, bytes_per_second: None }).unwrap();
+        let sample =
+            self.sampler.sample(&disk, SampleRequest { now: LATER, on_screen, bytes_per_second: None }).unwrap();
         (sample, (disk.listed.into_inner(), disk.opened.into_inner().unwrap().len()))
     }
 

@@ -6,13 +6,13 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::verdict::HostVerdict;
 
 pub(super) fn is_confirming(session: &Session) -> bool {
-    matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
+    matches!(session.state.view.top_overlay(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
 }
 
 /// Returns the label of the verdict and its whole reason.
 pub(super) fn verdict(session: &Session) -> String {
-    let verdict = HostVerdict::of(&session.state);
-    format!("{}: {}", verdict.label, verdict.reason())
+    let verdict = HostVerdict::from_state(&session.state);
+    format!("{}: {}", verdict.label, verdict.full_reason())
 }
 
 /// Returns the effects so far, without the polling of the cluster that a change of pane starts or stops.
@@ -30,6 +30,6 @@ pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
 }
 
 pub(super) fn selected(session: &mut Session) -> String {
-    session.state.refresh();
-    session.state.selected_log().unwrap().dir_name.clone()
+    session.state.refresh_tables();
+    session.state.selected_partition_row().unwrap().dir_name.clone()
 }

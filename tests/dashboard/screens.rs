@@ -6,7 +6,7 @@ use ratatui::style::{Color, Style};
 use super::fixtures::{DrivenSession, Plan, crashed, keep, keep_at, with_plan};
 use super::session::{Session, look};
 use super::synthetic::sizes;
-use crate::dashboard::screen::root::{Charset, Root};
+use crate::dashboard::screen::root::{Charset, ScreenRoot};
 
 fn asked(plan: Plan) -> Session {
     let mut session = with_plan(plan);
@@ -134,7 +134,7 @@ fn the_log_pane() {
 #[test]
 fn screens_in_ascii_say_the_same() {
     let mut session = crashed();
-    session.root = Root::new(look(Charset::Ascii, false));
+    session.root = ScreenRoot::new(look(Charset::Ascii, false));
     session.type_keys("2");
     keep_at("recovery-ascii", &mut session, (80, 24));
     assert!(session.screen(200, 50).is_ascii());
@@ -145,7 +145,7 @@ fn screens_in_ascii_say_the_same() {
 #[test]
 fn no_colour_means_no_colour() {
     let mut session = crashed();
-    session.root = Root::new(look(Charset::Unicode, false));
+    session.root = ScreenRoot::new(look(Charset::Unicode, false));
     session.type_keys(":write\n2");
     for keys in ["", ":plan\n", "a"] {
         session.type_keys(keys);

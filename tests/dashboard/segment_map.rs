@@ -10,7 +10,7 @@ use super::fixtures::DrivenSession;
 use super::session::look;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::event::Event;
-use crate::dashboard::screen::root::{Charset, Root};
+use crate::dashboard::screen::root::{Charset, ScreenRoot};
 use crate::metadata::CleanupPolicy;
 use crate::plan::loss::LossCause;
 use crate::plan::retention::RetentionEvidence;
@@ -18,7 +18,7 @@ use crate::plan::retention::RetentionEvidence;
 /// Opens a partition on a screen without colors and symbols.
 fn open(host: DrivenSession, partition: &str) -> DrivenSession {
     let mut host = host.with_segments();
-    host.session.root = Root::new(look(Charset::Ascii, false));
+    host.session.root = ScreenRoot::new(look(Charset::Ascii, false));
     host.press(&format!("3:{partition}\n"));
     host
 }
@@ -135,7 +135,7 @@ fn the_rebuild_of_an_index_cuts_only_to_the_end_of_its_segment() {
         std::fs::remove_file(segment.with_extension("index")).unwrap();
     });
     assert_eq!(strip(&mut host), ["-!x", "-", "-x"]);
-    let loss = host.session.state.world.logs.start_loss().unwrap();
+    let loss = host.session.state.world.logs.loss_at_startup().unwrap();
     let cuts = loss.of_cause(LossCause::StartupRecovery).filter(|entry| entry.partition == "notifications-0");
     let ranges: Vec<_> = cuts.map(|cut| (cut.first_offset.unwrap().0, cut.last_offset.unwrap().0)).collect();
     assert_eq!(ranges, [(first.get(), 251)]);
@@ -153,16 +153,16 @@ fn k_counts_an_intact_partition_and_refuses_a_damaged_one() {
         log.limits.evidence = RetentionEvidence::COMPLETE;
         let key = (log.facts.log_dir.clone(), name.to_owned());
         state.view.pane = PaneId::Segments;
-        state.view.segments.open(key.clone());
-        let action = Action::Choose('K');
+        state.view.segments.show_segments_of(key.clone());
+        let action = Action::Letter('K');
         let at = state.now;
-        event_loop.dashboard.update(Event::Action { action, at });
-        event_loop.run_filtered(|state| state.view.segments.keys.running.is_none(), |_, _| true);
-        (key.0.join(name), event_loop.dashboard.state.view.segments.keys.finished[&key].result.clone())
+        event_loop.dashboard.apply_event(Event::Action { action, at });
+        event_loop.run_filtered(|state| state.view.segments.key_reads.running.is_none(), |_, _| true);
+        (key.0.join(name), event_loop.dashboard.state.view.segments.key_reads.finished[&key].result.clone())
     };
     let (dir, keys) = count("payments-0");
     let files = dir.read_dir().unwrap().map(|file| file.unwrap().path());
     let logs = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
-    assert_eq!(keys.unwrap().all(), logs.map(|path| path.metadata().unwrap().len()).sum::<u64>());
+    assert_eq!(keys.unwrap().total(), logs.map(|path| path.metadata().unwrap().len()).sum::<u64>());
     assert!(count("payments-1").1.is_err());
 }

@@ -12,8 +12,8 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::kit::view::canvas::to_text;
-use crate::dashboard::screen::root::{Appearance, Charset, Root};
-use crate::dashboard::state::{ScreenSource, Setup, State};
+use crate::dashboard::screen::root::{Appearance, Charset, ScreenRoot};
+use crate::dashboard::state::{ScreenSource, SessionSetup, State};
 use crate::dashboard::update::handle;
 use crate::terms::Timestamp;
 
@@ -22,7 +22,7 @@ pub(super) const SIZES: [(u16, u16); 3] = [(80, 24), (120, 32), (200, 50)];
 
 pub(super) struct Session {
     pub(super) state: State,
-    pub(super) root: Root,
+    pub(super) root: ScreenRoot,
     /// What was asked for and not yet looked at.
     pub(super) effects: Vec<Effect>,
 }
@@ -32,8 +32,8 @@ impl Session {
         Self::with(setup(), look(Charset::Unicode, true))
     }
 
-    pub(super) fn with(setup: Setup, look: Appearance) -> Self {
-        Self { state: State::new(setup), root: Root::new(look), effects: Vec::new() }
+    pub(super) fn with(setup: SessionSetup, look: Appearance) -> Self {
+        Self { state: State::new(setup), root: ScreenRoot::new(look), effects: Vec::new() }
     }
 
     pub(super) fn event(&mut self, event: Event) {
@@ -63,7 +63,7 @@ impl Session {
     }
 
     pub(super) fn buffer(&mut self, width: u16, height: u16) -> Buffer {
-        self.state.refresh();
+        self.state.refresh_tables();
         let area = Rect::new(0, 0, width, height);
         let mut buffer = Buffer::empty(area);
         self.root.render(&self.state, area, &mut buffer);
@@ -106,7 +106,7 @@ impl Session {
     /// Returns the effects so far without lines of the log, and forgets them.
     pub(super) fn take_acts(&mut self) -> Vec<Effect> {
         let mut effects = self.take();
-        effects.retain(|effect| !matches!(effect, Effect::Log { .. } | Effect::DrainInput));
+        effects.retain(|effect| !matches!(effect, Effect::Log { .. } | Effect::DiscardTypeAhead));
         effects
     }
 }
@@ -131,17 +131,17 @@ const READABLE_SIZES: [(u16, u16); 16] = [
     (200, 50),
 ];
 
-pub(super) fn setup() -> Setup {
-    Setup {
-        host: "kafka-07".to_owned(),
+pub(super) fn setup() -> SessionSetup {
+    SessionSetup {
+        host_name: "kafka-07".to_owned(),
         zone: jiff::tz::TimeZone::UTC,
-        forbidden: None,
-        subject: ScreenSource::Host,
-        armed: false,
+        read_only_reason: None,
+        source: ScreenSource::Host,
+        starts_in_write_mode: false,
         now: NOW,
     }
 }
 
 pub(super) fn look(charset: Charset, colours: bool) -> Appearance {
-    Appearance { theme: Theme::built_in(colours), charset, log_times: false }
+    Appearance { theme: Theme::built_in(colours), charset, shows_event_times: false }
 }

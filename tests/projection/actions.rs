@@ -51,7 +51,7 @@ pub(super) enum Action {
     Fix,
     Recover,
     Start,
-    /// Deletes an entry of `Volume::files`. A file whose writer still runs grows again.
+    /// Deletes an entry of `Volume::other_files`. A file whose writer still runs grows again.
     DeleteFile {
         volume: usize,
         file: usize,

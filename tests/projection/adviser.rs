@@ -10,8 +10,8 @@ use super::log::KIB;
 use super::view::{Memory, View, dir, replica_of, size_limits, time, topic_name, topic_of, volume_of};
 use crate::check::facts::{FailureSeries, LastStop};
 use crate::check::health::facts::{ClusterHealth, Membership};
-use crate::check::health::{ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthFacts};
-use crate::check::report::{BrokerState, HostReport, Stage};
+use crate::check::health::{ClusterAnswer, DirHealthSample, EmergencySetting, HEALTH_SOURCES, HealthFacts};
+use crate::check::report::{BrokerState, HostReport, ReportStage};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::log::{FindingCode, Severity};
@@ -26,8 +26,8 @@ use crate::plan::volumes::{
 };
 use crate::route::next_step::{CleanupObstacle, NextStep, StepKind};
 use crate::route::{
-    self, AttemptOutcome, BrokerControl, Cleanups, ClusterChange, ClusterState, Route, RouteAttempts, RouteChoices,
-    RouteFacts, RouteRepair, RouteStep, ShortVolume, SpaceOptions, Unread, VolumeCleanup,
+    self, AttemptOutcome, BrokerControl, CleanupOptions, ClusterChange, ClusterState, Route, RouteAttempts,
+    RouteChoices, RouteFacts, RouteRepair, RouteStep, ShortVolume, SpaceContext, UnreadFact, VolumeCleanup,
 };
 use crate::terms::Order;
 
@@ -73,7 +73,7 @@ impl Planner {
     ) -> T {
         let view = View { cluster, broker: &cluster.brokers[0], memory: &self.memory };
         let mut driver = Driver::new(view, pressures(view, 0), &self.commits);
-        while let Some(fact) = driver.with_facts(choices, route::choose).unread {
+        while let Some(fact) = driver.with_facts(choices, route::choose).unread_fact {
             driver.read(&fact);
         }
         driver.with_facts(choices, work)
@@ -91,15 +91,16 @@ impl Planner {
             let knows_settings = !view.broker.has_lost_settings || view.answers();
             assert!(knows_settings || route.steps.iter().all(|step| step.limits().is_empty()), "a limit is guessed");
             let next = if self.takes_advice { route.next_step() } else { route.steps.first() };
-            if let Some(fact) = route.unread.as_ref().filter(|_| next.is_some()) {
+            if let Some(fact) = route.unread_fact.as_ref().filter(|_| next.is_some()) {
                 // The outline needs the later steps too.
                 driver.read(fact);
                 continue;
             }
-            match (next, &route.unread) {
+            match (next, &route.unread_fact) {
                 (Some(step), _) => match driver.action(step) {
                     Ok(action) => {
-                        let actions = route.steps.iter().chain(&route.advice).filter_map(|step| driver.preview(step));
+                        let actions =
+                            route.steps.iter().chain(&route.capacity_advice).filter_map(|step| driver.preview(step));
                         self.confirmations.show(cluster, broker, &actions.collect::<Vec<_>>());
                         // The run asks again once every partition has a leader.
                         return if can_be_counted(cluster, broker, &action) { action } else { Action::Wait };
@@ -155,21 +156,21 @@ fn pressures(view: View<'_>, index: usize) -> Vec<Pressure> {
         watched.pressure(watched.sample(volume, &mut samples))
     };
     let mut all: Vec<_> = (0..view.broker.volumes.len()).map(pressure).collect();
-    all.order_by_key(Pressure::rank);
+    all.order_by_key(Pressure::severity_key);
     all
 }
 
 fn budget(view: View<'_>, pressure: &Pressure) -> VolumeBudget {
     let volume = volume_of(&pressure.dirs[0]);
     if pressure.is_served {
-        return VolumeBudget::of(pressure);
+        return VolumeBudget::of_pressure(pressure);
     }
     let catch_up: f64 = view.replicas(volume).map(|replica| view.cluster.backlog(replica)).sum();
-    let mut startup = (view.broker.startup_bytes(volume) + catch_up) as u64;
+    let mut startup_bytes = (view.broker.startup_bytes(volume) + catch_up) as u64;
     if view.broker.volumes[volume].offline_since.is_some() {
-        startup = startup.max(freed_threshold(pressure.space.total));
+        startup_bytes = startup_bytes.max(freed_threshold(pressure.space.total));
     }
-    let mut budget = VolumeBudget { startup, ..VolumeBudget::of(pressure) };
+    let mut budget = VolumeBudget { startup_bytes, ..VolumeBudget::of_pressure(pressure) };
     for replica in view.replicas(volume) {
         *budget.catch_ups.entry(topic_name(replica.id.topic)).or_default() += view.cluster.backlog(replica) as u64;
     }
@@ -178,12 +179,12 @@ fn budget(view: View<'_>, pressure: &Pressure) -> VolumeBudget {
 
 fn problems(view: View<'_>, budgets: &[VolumeBudget]) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for budget in budgets.iter().filter(|budget| budget.startup > 0) {
+    for budget in budgets.iter().filter(|budget| budget.startup_bytes > 0) {
         let warning = |kind: ProblemKind, code| Problem {
             kind,
             ..Problem::new(code, StartupEffect::Nothing, "").severity(Severity::Warning).dir(&budget.dirs[0])
         };
-        if budget.free < budget.startup {
+        if budget.free < budget.startup_bytes {
             problems.push(Problem::new(FindingCode::NoSpace, StartupEffect::Exits, "").dir(&budget.dirs[0]));
         } else if !view.broker.is_running() && budget.pressure.as_ref().unwrap().fastest().is_some() {
             problems.push(warning(ProblemKind::Refills, FindingCode::SpaceStillMissing));
@@ -209,9 +210,9 @@ fn report(view: View<'_>, pressures: Vec<Pressure>, budgets: &[VolumeBudget]) ->
     let View { cluster, broker, memory } = view;
     let series = FailureSeries { is_restarting: broker.state == State::CrashLoop, ..FailureSeries::default() };
     let facts = CheckFacts {
-        stage: Stage::Scanned,
+        stage: ReportStage::Scanned,
         broker: if broker.is_running() { BrokerState::Running } else { BrokerState::Stopped },
-        by_rules: problems(view, budgets),
+        rule_problems: problems(view, budgets),
         sources: CheckSources::read(START_SOURCES),
         last_stop: Some(LastStop { series, ..LastStop::default() }),
         pressure: pressures,
@@ -220,17 +221,17 @@ fn report(view: View<'_>, pressures: Vec<Pressure>, budgets: &[VolumeBudget]) ->
     if !broker.is_running() {
         return judge(&facts, None);
     }
-    let behind_here = broker.replicas.iter().filter(|replica| view.is_catching_up(replica)).count() as u64;
+    let out_of_sync_here = broker.replicas.iter().filter(|replica| view.is_catching_up(replica)).count() as u64;
     let dead_peer = cluster.brokers.iter().position(|peer| !peer.is_running()).map(|id| i32::try_from(id).unwrap());
     let answer = ClusterHealth {
         node_id: Some(-1),
         membership: Membership::Active,
-        under_replicated: behind_here + u64::from(dead_peer.is_some()),
-        behind_here,
+        under_replicated: out_of_sync_here + u64::from(dead_peer.is_some()),
+        out_of_sync_here,
         dead_peer,
         ..ClusterHealth::default()
     };
-    let sample = |pressure: &Pressure| DirSample {
+    let sample = |pressure: &Pressure| DirHealthSample {
         path: pressure.dirs[0].clone(),
         name: String::new(),
         state: if pressure.is_served { LogDirState::Online } else { LogDirState::Offline },
@@ -238,7 +239,7 @@ fn report(view: View<'_>, pressures: Vec<Pressure>, budgets: &[VolumeBudget]) ->
         pressure: Some(pressure.clone()),
     };
     let setting = |Quota { since, .. }| EmergencySetting {
-        plan: String::new(),
+        plan_hash: String::new(),
         since,
         seen_at: since,
         description: String::new(),
@@ -295,35 +296,35 @@ impl<'a> Driver<'a> {
 
     fn with_facts<T>(&self, choices: &RouteChoices, work: impl FnOnce(RouteFacts<'_>) -> T) -> T {
         let View { cluster, broker, .. } = self.view;
-        let served = (0..broker.volumes.len()).filter(|volume| broker.serves(*volume)).map(dir).collect();
-        let floods = self.budgets.iter().filter_map(VolumeBudget::topic).filter(|_| self.view.answers());
+        let served_dirs = (0..broker.volumes.len()).filter(|volume| broker.serves(*volume)).map(dir).collect();
+        let floods = self.budgets.iter().filter_map(VolumeBudget::flood_topic).filter(|_| self.view.answers());
         let state = ClusterState {
-            answers: self.view.answers(),
+            is_reachable: self.view.answers(),
             quota: cluster.quota.filter(|_| self.view.answers()).map(|rate| rate as u64),
             limits: floods
                 .map(|topic| (topic.to_owned(), size_limits(cluster.topics[topic_of(topic)].limits)))
                 .collect(),
             brokers: self.broker_spaces(),
             commits: Some(self.commits.clone()),
-            other_writes: self.other_writes,
+            other_topics_rate: self.other_writes,
         };
         let uploaded = BTreeSet::new();
-        let cleanups = self.inspection.as_ref().map(|Inspection { stale, logs, volumes }| Cleanups {
+        let cleanups = self.inspection.as_ref().map(|Inspection { stale, logs, volumes }| CleanupOptions {
             candidates: Candidates {
                 stale,
                 logs,
                 uploaded: &uploaded,
                 groups: self.commits,
-                others: &volumes[0].part.others,
+                volume: &volumes[0].part.remedies,
             },
             volumes,
-            held: None,
+            held_space_text: None,
         });
-        let space = SpaceOptions {
-            broker: &BrokerControl { is_running: broker.is_running(), served, ..BrokerControl::default() },
+        let space = SpaceContext {
+            broker: &BrokerControl { is_running: broker.is_running(), served_dirs, ..BrokerControl::default() },
             budgets: &self.budgets,
             cleanups: cleanups.as_ref(),
-            lists: self.lists.as_deref(),
+            remedy_lists: self.lists.as_deref(),
             cluster: Some(&state),
             attempts: &self.attempts,
             choices,
@@ -347,38 +348,38 @@ impl<'a> Driver<'a> {
                     view.replicas(volume).map(|replica| (topic_name(replica.id.topic), replica.log.bytes as u64));
                 ReportedDir { total, free, replicas: replicas.collect() }
             };
-            BrokerSpace::of(&(0..broker.volumes.len()).map(dir).collect::<Vec<_>>())
+            BrokerSpace::from_reports(&(0..broker.volumes.len()).map(dir).collect::<Vec<_>>())
                 .with_own(std::ptr::eq(broker, self.view.broker))
         };
         reporting.into_iter().map(space).collect()
     }
 
-    fn read(&mut self, fact: &Unread) {
+    fn read(&mut self, fact: &UnreadFact) {
         match fact {
-            Unread::Cleanups(goals) => self.inspection = Some(self.inspect(goals)),
-            Unread::Lists(dirs) => {
+            UnreadFact::Cleanups(goals) => self.inspection = Some(self.inspect(goals)),
+            UnreadFact::RemedyLists(dirs) => {
                 let pressures = self.report.pressure.iter().filter(|pressure| dirs.contains(&pressure.dirs[0]));
                 self.lists = Some(pressures.map(|pressure| self.view.remedy_list(pressure)).collect());
             }
-            Unread::OtherWrites(flood) => self.other_writes = Some(self.view.other_writes(topic_of(flood))),
-            Unread::RepairNeeds(_) | Unread::Cluster | Unread::Commits => panic!("{fact:?} is known"),
+            UnreadFact::OtherTopicsRate(flood) => self.other_writes = Some(self.view.other_writes(topic_of(flood))),
+            UnreadFact::RepairNeeds(_) | UnreadFact::Cluster | UnreadFact::Commits => panic!("{fact:?} is known"),
         }
     }
 
     fn inspect(&self, goals: &[VolumeGoal]) -> Inspection {
         let view = self.view;
-        let is_short = |budget: &&VolumeBudget| goals.iter().any(|goal| budget.holds(&goal.dir));
+        let is_short = |budget: &&VolumeBudget| goals.iter().any(|goal| budget.has_dir(&goal.dir));
         let can_move = !view.broker.damage.contains(&Damage::BrokenCheckpoint);
-        let others = self.budgets.iter().filter(|budget| can_move && !is_short(budget));
+        let remedies = self.budgets.iter().filter(|budget| can_move && !is_short(budget));
         let rooms: Vec<_> =
-            others.map(|other| MoveDestination { dir: other.dirs[0].clone(), bytes: other.move_room() }).collect();
+            remedies.map(|other| MoveDestination { dir: other.dirs[0].clone(), bytes: other.move_room() }).collect();
         let mut inspection = Inspection { stale: Vec::new(), logs: Vec::new(), volumes: Vec::new() };
         for goal in goals {
-            let budget = self.budgets.iter().find(|budget| budget.holds(&goal.dir)).unwrap();
+            let budget = self.budgets.iter().find(|budget| budget.has_dir(&goal.dir)).unwrap();
             inspection.stale.extend(view.stale_files(volume_of(&goal.dir)));
             inspection.logs.extend(view.freeable_logs(volume_of(&goal.dir)));
-            let others = view.volume_remedies(budget, &rooms);
-            let part = VolumePart { goal: goal.clone(), log_dirs: budget.dirs.clone(), others };
+            let remedies = view.volume_remedies(budget, &rooms);
+            let part = VolumePart { goal: goal.clone(), log_dirs: budget.dirs.clone(), remedies };
             inspection.volumes.push(ShortVolume { part, unread_active_bytes: 0, unknown_topics: [].into() });
         }
         inspection
@@ -391,15 +392,15 @@ impl<'a> Driver<'a> {
             RouteStep::Repair(RouteRepair::Recover) => Ok(Action::Recover),
             RouteStep::Repair(_) => Err(AttemptOutcome::Unavailable),
             RouteStep::Cleanup(volumes) => self.cleanup(volumes),
-            RouteStep::Relieve(change) if change.remedy.is_limit() && !self.view.answers() => {
+            RouteStep::ChangeCluster(change) if change.remedy.is_limit() && !self.view.answers() => {
                 Err(AttemptOutcome::Unavailable)
             }
-            RouteStep::Relieve(change) => self.change(change),
+            RouteStep::ChangeCluster(change) => self.change(change),
             RouteStep::SlowProducers { bytes_per_s, .. } => Ok(Action::SetQuota(*bytes_per_s as f64)),
             RouteStep::LiftQuota => Ok(Action::LiftQuota),
             RouteStep::AskAboutFiles(asked) => Ok(Action::DeleteFile { volume: volume_of(&asked.dir), file: 0 }),
             RouteStep::Manual(step) => Ok(self.manual(step)),
-            RouteStep::NameTopic { .. } | RouteStep::AwaitLeaders { .. } | RouteStep::SendLimits(_) => {
+            RouteStep::AskAboutTopic { .. } | RouteStep::AwaitLeaderDeletion { .. } | RouteStep::SendLimits(_) => {
                 panic!("the model has no cause for {step:?}")
             }
         }
@@ -409,7 +410,7 @@ impl<'a> Driver<'a> {
     fn preview(&self, step: &RouteStep) -> Option<Action> {
         match step {
             RouteStep::Cleanup(volumes) => self.cleanup(volumes).ok(),
-            RouteStep::Relieve(change) => self.change(change).ok(),
+            RouteStep::ChangeCluster(change) => self.change(change).ok(),
             _ => None,
         }
     }
@@ -474,7 +475,7 @@ impl<'a> Driver<'a> {
             StepKind::Start(_) => Action::Start,
             StepKind::EndCrashLoop(_) | StepKind::Restart { .. } => Action::Stop,
             StepKind::Nothing | StepKind::Healthy { .. } => Action::Nothing,
-            StepKind::SeeReplicas(_) | StepKind::FreeSpace { .. } => Action::Wait,
+            StepKind::HandleReplicas(_) | StepKind::FreeSpace { .. } => Action::Wait,
 
             StepKind::EnlargeVolume { dir, size, .. } => Action::Enlarge { volume: volume_of(dir), size: *size as f64 },
             StepKind::EnlargeForStart { dir, missing, .. } => {

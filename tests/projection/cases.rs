@@ -151,8 +151,8 @@ fn growth_that_no_file_explains_counts_only_if_it_persists() {
 fn deleting_the_oldest_records_does_not_lower_the_level() {
     let pressure = Observer::new(1_000.0 * GIB).inspect(&host(&[(100.0, WEEK)], 9.0));
     let level = |change: VolumeChange| pressure.projection.forecast(&change).outlook.level().unwrap().0 >> 30;
-    assert!(level(VolumeChange { records: 200 << 30, ..VolumeChange::default() }).abs_diff(700) < 5);
-    assert!(level(VolumeChange { files: 200 << 30, ..VolumeChange::default() }).abs_diff(500) < 5);
+    assert!(level(VolumeChange { deleted_record_bytes: 200 << 30, ..VolumeChange::default() }).abs_diff(700) < 5);
+    assert!(level(VolumeChange { freed_file_bytes: 200 << 30, ..VolumeChange::default() }).abs_diff(500) < 5);
 }
 
 /// These topics level off at 1,110 GiB, and the last one never does.
@@ -176,14 +176,14 @@ fn ordinary_growth_shortens_the_large_topics_by_the_same_share_and_the_volume_th
     let mut host = growing();
     let pressure = Observer::new(1_050.0 * GIB).inspect(&host);
     assert!(pressure.time_left().is_some() && pressure.flood().is_none());
-    let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
+    let fit = pressure.projection.fit_time_limits(&TopicChoices::new(), None).unwrap();
     assert_eq!(fit.shortened().map(|topic| topic.0.name.as_str()).collect::<Vec<_>>(), ["t0", "t2", "t1"]);
     assert_eq!(fit.topics[3].protection, Some(ProtectionReason::KeptForEver));
     let mut unchanged = host.clone();
     unchanged.run(14.0 * DAY);
     assert!((0.78..0.82).contains(&(unchanged.peak(0.0) / fit.needed_size as f64)));
     for (topic, seconds) in fit.shortened() {
-        assert!((0.6..0.7).contains(&(seconds as f64 / topic.before as f64)), "{fit:?}");
+        assert!((0.6..0.7).contains(&(seconds as f64 / topic.current_s as f64)), "{fit:?}");
         host.topics[topic.name[1..].parse::<usize>().unwrap()].policy = Policy::Time(seconds as f64);
     }
     assert_eq!(Observer::new(1_050.0 * GIB).inspect(&host).time_left(), None);
@@ -198,7 +198,7 @@ fn the_operator_chooses_the_topics_and_small_ones_do_not_pay_for_all() {
     let pressure = Observer::new(1_050.0 * GIB).inspect(&growing());
     let shortened = |choices: &[(&str, bool)]| {
         let choices = choices.iter().map(|choice| (choice.0.to_owned(), choice.1)).collect();
-        let fit = pressure.projection.fit(&choices, None).unwrap();
+        let fit = pressure.projection.fit_time_limits(&choices, None).unwrap();
         fit.shortened().map(|topic| topic.0.name.clone()).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(shortened(&[("t2", false), ("t5", true)]), "t0 t1 t5");
@@ -208,7 +208,7 @@ fn the_operator_chooses_the_topics_and_small_ones_do_not_pay_for_all() {
 #[test]
 fn topics_that_fill_a_volume_with_active_segments_get_smaller_ones_in_the_same_plan() {
     let pressure = Observer::new(4.0 * GIB).inspect(&host(&[(1.0, WEEK); 3], 0.5));
-    let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
+    let fit = pressure.projection.fit_time_limits(&TopicChoices::new(), None).unwrap();
     // Six segments fit in a tenth of the volume. Today's 1.5 GiB expire together, so 92% leave 17 hours for them.
     assert_eq!((fit.segment_bytes, fit.shortened().count()), (Some(64 << 20), 3));
     assert!(fit.shortened().all(|topic| (16.0..=18.0).contains(&(topic.1 as f64 / HOUR))), "{fit:?}");
@@ -234,7 +234,7 @@ fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
     assert!((1.9..2.2).contains(&(truth / HOUR)), "{truth}");
     assert!((pressure.time_left().unwrap() as f64 - truth).abs() < 0.1 * truth, "{:?}", pressure.time_left());
     assert_eq!(pressure.fastest().unwrap().cause, UsageCause::Topic("t0".to_owned()));
-    assert!(pressure.is_filled_by_copy());
+    assert!(pressure.is_filled_by_cleaner());
 }
 
 #[test]

@@ -42,8 +42,8 @@ impl Confirmations {
             let written =
                 ends(cluster).into_iter().zip(&self.confirmed_ends).map(|(now, then)| ((now - then) / KIB) as u64);
             let written = written.enumerate().map(|(topic, records)| (topic_name(topic), records));
-            step.cost.written = written.filter(|_| !step.cost.limits.is_empty()).collect();
-            if self.consent.as_ref().is_some_and(|consent| consent.excess(&step, &step.cost).is_none()) {
+            step.cost.written_since_count = written.filter(|_| !step.cost.limits.is_empty()).collect();
+            if self.consent.as_ref().is_some_and(|consent| consent.excess_of_plan(&step, &step.cost).is_none()) {
                 break;
             }
             if is_outdated {
@@ -51,16 +51,16 @@ impl Confirmations {
             }
             self.confirm();
         }
-        self.consent.as_mut().unwrap().spend(step.task, &step.cost);
+        self.consent.as_mut().unwrap().note_applied(step.task, &step.cost);
     }
 
     fn confirm(&mut self) {
         let outline = Outline { steps: self.shown.clone(), ..Outline::default() };
         for entry in outline.loss().entries {
-            let bytes = entry.count.number().unwrap_or(0) as f64 * KIB;
+            let bytes = entry.count.value().unwrap_or(0) as f64 * KIB;
             *self.confirmed.entry(topic_of(&outline::topic_of(&entry))).or_default() += bytes;
         }
-        for step in outline.steps.iter().filter(|step| step.uncounted().next().is_none()) {
+        for step in outline.steps.iter().filter(|step| step.uncounted_topics().next().is_none()) {
             for topic in step.cost.limits.iter().map(|limit| topic_of(&limit.topic)) {
                 self.limited_at.entry(topic).or_insert(self.shown_ends[topic]);
             }
@@ -77,7 +77,7 @@ impl Confirmations {
 }
 
 pub(super) fn can_be_counted(cluster: &Cluster, broker: usize, action: &Action) -> bool {
-    step(cluster, broker, action).is_none_or(|step| step.uncounted().next().is_none())
+    step(cluster, broker, action).is_none_or(|step| step.uncounted_topics().next().is_none())
 }
 
 fn ends(cluster: &Cluster) -> Vec<f64> {

@@ -43,23 +43,23 @@ impl Observer {
                 replicas.push(replica(path, format!("t{number}"), topic, partition, host.now));
             }
         }
-        (replicas[0].stale_bytes, replicas[0].returning) = (host.deleted as u64, host.deleted as u64);
+        (replicas[0].stale_bytes, replicas[0].self_freeing) = (host.deleted as u64, host.deleted as u64);
         let free = (self.capacity - host.used()) as u64;
         let space = SpaceFacts { total: self.capacity as u64, free, free_root: free, inodes: None, free_inodes: None };
         let mut load = VolumeLoad { replicas: Some(replicas), ..VolumeLoad::new(Vec::new(), space, time(host.now)) };
-        load.started = self.started.map(time);
+        load.broker_started = self.started.map(time);
         let is_found = self.samples.folders().next().is_some() || self.samples.has_unnamed_growth(free);
         let bytes = host.file_bytes as u64;
         let folder =
             FolderSample { dir: "/data/logs".into(), bytes, file: FILE.into(), file_bytes: bytes, created: None };
-        self.samples.note(&mut load, (is_found && self.finds_files).then_some(folder).as_slice());
+        self.samples.record(&mut load, (is_found && self.finds_files).then_some(folder).as_slice());
         load.date_by_records(|replica, number| {
             let segments = &logs[&replica.path].segments;
             let at = segments.binary_search_by_key(&number, |segment| segment.number).ok()?;
             let newest = (at + 1 < segments.len()).then(|| time(segments[at].last_record));
             Some(RecordTimes { oldest: time(segments[at].first_record), newest })
         });
-        Pressure::of(&load)
+        Pressure::assess(&load)
     }
 }
 
@@ -79,11 +79,11 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
         incoming: partition.missing as u64,
         limits: Some(limits),
         replication: ReplicationState::InSync,
-        begun: partition
+        begun_at: partition
             .segments
             .front()
             .map(|segment| time(segment.copied.map_or(segment.first_record, |copied| copied.0))),
-        cleaned: progress(partition).filter(|_| limits.is_compacted),
+        cleaner_progress: progress(partition).filter(|_| limits.is_compacted),
         ..ReplicaLoad::new(path, cause)
     };
     let mut written = 0.0_f64;
@@ -101,7 +101,7 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
     if partition.missing > 0.0 && !topic.is_moved {
         let sizes = [120.0, 60.0, 15.0, 0.0]
             .map(|age| (time(now - age), topic.written(partition, now - 120.0, now - age) as u64));
-        (replica.replication, replica.leader) = (ReplicationState::CatchingUp, Some(Trace::of_sizes(&sizes)));
+        (replica.replication, replica.leader_trace) = (ReplicationState::CatchingUp, Some(Trace::from_sizes(&sizes)));
     }
     replica
 }
@@ -125,5 +125,5 @@ pub(super) fn sampled_share(keys: Keys, written: f64, newest: f64) -> KeptShare 
     let half = written / 2.0;
     let older = range(half, half);
     let newer = range(0.0, half);
-    KeptShare::of(&CleanedPart { older, newer, newest: range(0.0, newest), dirty: sample(1.0) })
+    KeptShare::from_history(&CleanedPart { older, newer, newest: range(0.0, newest), dirty: sample(1.0) })
 }

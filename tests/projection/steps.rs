@@ -336,8 +336,8 @@ fn a_limit_that_has_waited_follows_a_quota_if_it_would_be_late() {
         assert_eq!(scene.step(), Action::Nothing);
         let scene = scene.surge(100.0, seconds);
         let set = vec![("retention.bytes".to_owned(), "1000000".to_owned())];
-        let pending = vec![PendingLimit { topic: "t0".to_owned(), set, is_proposed }];
-        let choices = RouteChoices { pending, ..RouteChoices::default() };
+        let pending_limits = vec![PendingLimit { topic: "t0".to_owned(), set, is_proposed }];
+        let choices = RouteChoices { pending_limits, ..RouteChoices::default() };
         scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
     };
     assert!(matches!(first_step(3_000.0, true), RouteStep::SendLimits(_)));

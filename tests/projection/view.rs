@@ -108,7 +108,7 @@ impl View<'_> {
             file_bytes: file.bytes as u64,
             created: Some(time(file.created)),
         };
-        samples.note(&mut load, &written.map(folder).collect::<Vec<_>>());
+        samples.record(&mut load, &written.map(folder).collect::<Vec<_>>());
         load
     }
 
@@ -127,7 +127,7 @@ impl View<'_> {
         let renamed = self.renamed_bytes(volume);
         replicas.push(ReplicaLoad {
             stale_bytes: renamed,
-            returning: renamed,
+            self_freeing: renamed,
             ..ReplicaLoad::new(dir(volume).join("renamed"), UsageCause::StaleFiles)
         });
         let total = self.broker.volumes[volume].capacity as u64;
@@ -136,9 +136,9 @@ impl View<'_> {
         VolumeLoad {
             replicas: Some(replicas),
             is_served: self.broker.serves(volume),
-            started: self.broker.serves(volume).then(|| time(self.broker.since)),
+            broker_started: self.broker.serves(volume).then(|| time(self.broker.since)),
             quota: self.memory.quota.filter(|_| self.broker.is_running()),
-            limited: self.memory.limited.clone(),
+            retention_changes: self.memory.limited.clone(),
             cleaned_up: self.memory.cleaned_up.clone(),
             ..VolumeLoad::new(vec![dir(volume)], space, time(self.cluster.now))
         }
@@ -158,7 +158,7 @@ impl View<'_> {
         for (replica, model) in load.replicas_mut().zip(self.replicas(volume)) {
             add_earlier_samples(replica, &model.log);
         }
-        Pressure::of(&load)
+        Pressure::assess(&load)
     }
 
     fn replica_load(&self, replica: &Replica) -> ReplicaLoad {
@@ -171,25 +171,26 @@ impl View<'_> {
         let mut load = ReplicaLoad {
             bytes: replica.log.bytes as u64,
             segments: times.collect(),
-            begun: Some(time(segments[0].first_record)),
+            begun_at: Some(time(segments[0].first_record)),
             limits: (!self.broker.has_lost_settings).then(|| size_limits(self.memory.limits[replica.id.topic])),
             ..ReplicaLoad::new(replica_path(replica), UsageCause::Topic(topic_name(replica.id.topic)))
         };
         if let Some((keys, end)) = self.memory.limits[replica.id.topic].keys.zip(replica.log.cleaned_until) {
             let written = end - replica.log.start();
             let kept = sampled_share(Keys::fixed(keys), written, written);
-            load.cleaned = Some(CleanerProgress { first_dirty: Offset((end / KIB).round() as i64), kept });
+            load.cleaner_progress = Some(CleanerProgress { first_dirty: Offset((end / KIB).round() as i64), kept });
         }
         let leader = self.cluster.leader_log(replica);
         if !self.broker.serves(replica.volume) {
             let stop = segments[segments.len() - 1].last_record;
             let has_grown = |log: &&Log| log.bytes_since(stop.max(self.cluster.now - 3_600.0)) > 0.0;
-            load.leader = leader.filter(has_grown).map(|log| self.growth(log, &[3_600.0, 300.0, 60.0, 15.0, 0.0]));
+            load.leader_trace =
+                leader.filter(has_grown).map(|log| self.growth(log, &[3_600.0, 300.0, 60.0, 15.0, 0.0]));
             load.new_limits = self.answers().then(|| size_limits(self.cluster.topics[replica.id.topic].limits));
         } else if self.is_catching_up(replica) {
             load.replication = ReplicationState::CatchingUp;
             load.incoming = self.cluster.backlog(replica) as u64;
-            load.leader = leader.map(|log| self.growth(log, &[120.0, 60.0, 15.0, 0.0]));
+            load.leader_trace = leader.map(|log| self.growth(log, &[120.0, 60.0, 15.0, 0.0]));
         } else {
             load.replication = ReplicationState::InSync;
         }
@@ -205,7 +206,7 @@ impl View<'_> {
         let mut sizes: Vec<_> = ages.iter().map(size).collect();
         let before_start = sizes.iter().take_while(|(_, bytes)| *bytes == 0).count();
         sizes.drain(..before_start.min(sizes.len() - 2));
-        Trace::of_sizes(&sizes)
+        Trace::from_sizes(&sizes)
     }
 
     /// Returns the most bytes a second that a broker gets for other topics than `flood`.
@@ -274,7 +275,7 @@ impl View<'_> {
             broker: Some(0),
             ..RemedyList::new(dir(volume), pressure.clone())
         };
-        list.note_pending(self.renamed_bytes(volume) + (moved + expired) as u64, None);
+        list.set_target_and_pending(self.renamed_bytes(volume) + (moved + expired) as u64, None);
         list
     }
 
@@ -325,21 +326,21 @@ impl View<'_> {
     /// Returns the other remedies of a volume that is not served. Its moves go to the `rooms`.
     pub(super) fn volume_remedies(&self, budget: &VolumeBudget, rooms: &[MoveDestination]) -> VolumeRemedies {
         let volume = volume_of(&budget.dirs[0]);
-        let ordinary = budget.pressure.as_ref().and_then(Pressure::ordinary_growth);
+        let ordinary_growth = budget.pressure.as_ref().and_then(Pressure::ordinary_growth);
         let mut remedies = VolumeRemedies {
             remedies: self.file_remedies(volume),
             file_in_use: self.file_in_use(volume),
-            rooms: rooms.to_vec(),
-            budget: VolumeBudget { ordinary, ..budget.clone() },
+            destinations: rooms.to_vec(),
+            budget: VolumeBudget { ordinary_growth, ..budget.clone() },
             ..VolumeRemedies::default()
         };
         for replica in self.replicas(volume) {
             let name = partition(replica.id);
             if self.cluster.leader_log(replica).is_none() {
-                remedies.sole.insert(name.clone());
+                remedies.sole_copies.insert(name.clone());
             }
             let active = replica.log.segments().pop().unwrap();
-            remedies.active.insert(name.clone(), Offset(active.base_offset));
+            remedies.active_bases.insert(name.clone(), Offset(active.base_offset));
             if let Some(room) = rooms.iter().max_by_key(|room| room.bytes) {
                 let catch_up = self.cluster.backlog(replica) as u64;
                 let action = RemedyAction::Move { partition: name, from: dir(volume), to: room.dir.clone(), catch_up };

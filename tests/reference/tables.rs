@@ -116,7 +116,7 @@ fn commands() -> String {
     commands.sort_unstable_by_key(|command| command.name);
     let rows = commands
         .iter()
-        .map(|command| [format!("`:{}`", command.name), code(command.arguments), command.does.to_owned()]);
+        .map(|command| [format!("`:{}`", command.name), code(command.arguments), command.description.to_owned()]);
     table(["Command", "Arguments", "What it does"], rows)
 }
 

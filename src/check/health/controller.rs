@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::Refusals;
+use super::WriteRefusals;
 use crate::observe::cluster::Quorum;
 use crate::terms::{LeaderEpoch, Offset, Order, Timestamp};
 
@@ -27,7 +27,7 @@ impl NodeKind {
         matches!(self, Self::Controller(_))
     }
 
-    pub(crate) fn sample(&self) -> Option<&ControllerSample> {
+    pub(crate) fn controller_sample(&self) -> Option<&ControllerSample> {
         match self {
             Self::Broker => None,
             Self::Controller(sample) => sample.as_deref(),
@@ -39,10 +39,11 @@ impl NodeKind {
     }
 }
 
+/// What a dedicated controller knew about its quorum at one time.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ControllerSample {
     pub(crate) at: Timestamp,
-    pub(crate) node: Option<i32>,
+    pub(crate) own_id: Option<i32>,
     /// The answer of the active controller. Only that one knows how far each node has fetched.
     pub(crate) leader_view: Result<Quorum, NoLeaderView>,
     /// The voters that this host's files name.
@@ -84,7 +85,7 @@ pub(crate) struct MetadataLogSample {
     pub(crate) fenced_brokers: Vec<i32>,
     pub(crate) topics: u64,
     pub(crate) partitions: u64,
-    pub(crate) refusals: Refusals,
+    pub(crate) refusals: WriteRefusals,
 }
 
 /// The number of files, and their size.
@@ -135,36 +136,27 @@ pub(crate) enum MemberState {
 /// What the quorum means for the verdict on a dedicated controller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum QuorumCause {
-    Awaited,
+    /// The first sample has not been taken yet.
+    AwaitsFirstSample,
+    /// The leader gave no answer, and no voter is known to be down.
     Unknown(NoLeaderView),
     /// The leader gets no fetch from this node.
-    NotFollowing {
-        leader: i32,
-    },
+    NotFollowing { leader: i32 },
     /// These voters do not take part, so only `may_fail` more may fail. That is `None` if too few are left already.
-    VotersDown {
-        ids: Vec<i32>,
-        may_fail: Option<usize>,
-    },
+    VotersDown { ids: Vec<i32>, may_fail: Option<usize> },
     /// These voters accept no connection. The leader was not asked about them.
     VotersUnreachable(Vec<i32>),
     /// A voter fetches only as an observer. A dynamic quorum does not take a new log dir for the old one.
     DiskReplaced(i32),
-    CatchingUp {
-        id: i32,
-        lag_records: Option<u64>,
-    },
+    /// This node or a voter fetches, but lags.
+    CatchingUp { id: i32, lag_records: Option<u64> },
     /// Every voter is in sync. `role` is that of this node.
-    InSync {
-        leader: i32,
-        voters: usize,
-        role: MemberRole,
-    },
+    InSync { leader: i32, voters: usize, role: MemberRole },
 }
 
 impl QuorumCause {
     pub(crate) fn is_problem(&self) -> bool {
-        !matches!(self, Self::Awaited | Self::Unknown(_) | Self::InSync { .. })
+        !matches!(self, Self::AwaitsFirstSample | Self::Unknown(_) | Self::InSync { .. })
     }
 }
 
@@ -173,7 +165,7 @@ impl ControllerSample {
     pub(super) fn current_log(&self) -> Option<&MetadataLogSample> {
         let log = self.log.as_ref()?;
         let is_recent = log.last_record_at.is_some_and(|at| self.at.seconds_since(at) < MAX_SILENCE_SECONDS);
-        (is_recent || matches!(self.cause(), QuorumCause::InSync { .. })).then_some(log)
+        (is_recent || matches!(self.quorum_cause(), QuorumCause::InSync { .. })).then_some(log)
     }
 
     /// Returns the voters and then the observers, each by id.
@@ -187,7 +179,7 @@ impl ControllerSample {
         let mut members = Vec::new();
         for (replica, role) in voters.chain(observers) {
             let is_voter = role == MemberRole::Voter;
-            let known = self.voters.iter().find(|known| is_voter && known.id == replica.id);
+            let configured = self.voters.iter().find(|voter| is_voter && voter.id == replica.id);
             let state = if !quorum.is_recent(replica.last_fetch) {
                 MemberState::NotFetching
             } else if quorum.is_recent(replica.last_caught_up) {
@@ -202,7 +194,7 @@ impl ControllerSample {
                 id: replica.id,
                 role: if is_voter && replica.id == quorum.leader { MemberRole::Leader } else { role },
                 state,
-                address: known.map(|known| known.address.clone()),
+                address: configured.map(|voter| voter.address.clone()),
                 lag_records: if has_fetched { lag.and_then(|lag| u64::try_from(lag).ok()) } else { None },
                 last_fetch_age_ms: replica.last_fetch.and_then(|at| quorum.age_ms(at)),
             });
@@ -211,7 +203,7 @@ impl ControllerSample {
         members
     }
 
-    pub(crate) fn cause(&self) -> QuorumCause {
+    pub(crate) fn quorum_cause(&self) -> QuorumCause {
         match &self.leader_view {
             Ok(quorum) => self.cause_by_leader(quorum),
             Err(why) => {
@@ -228,7 +220,7 @@ impl ControllerSample {
         let members = self.members();
         let is_voter = |member: &&QuorumMember| member.role != MemberRole::Observer;
         let fetching = || members.iter().filter(|member| member.state != MemberState::NotFetching);
-        let Some(own) = fetching().find(|member| Some(member.id) == self.node) else {
+        let Some(own) = fetching().find(|member| Some(member.id) == self.own_id) else {
             return QuorumCause::NotFollowing { leader: quorum.leader };
         };
         let down = members.iter().filter(is_voter).filter(|member| member.state == MemberState::NotFetching);
@@ -241,8 +233,8 @@ impl ControllerSample {
             let may_fail = (voters - down.len()).checked_sub(voters / 2 + 1);
             return QuorumCause::VotersDown { ids: down, may_fail };
         }
-        let mut judged = [own].into_iter().chain(members.iter().filter(is_voter));
-        match judged.find(|member| member.state == MemberState::CatchingUp) {
+        let mut own_and_voters = [own].into_iter().chain(members.iter().filter(is_voter));
+        match own_and_voters.find(|member| member.state == MemberState::CatchingUp) {
             Some(behind) => QuorumCause::CatchingUp { id: behind.id, lag_records: behind.lag_records },
             None => QuorumCause::InSync { leader: quorum.leader, voters, role: own.role },
         }
@@ -293,12 +285,12 @@ impl QuorumFacts {
     /// Checks whether the quorum is lost. A silent metadata log alone does not prove that, because
     /// `metadata.max.idle.interval.ms` can turn the idle records off.
     pub(crate) fn is_lost(&self) -> bool {
-        self.silent_seconds >= MAX_SILENCE_SECONDS
-            && match self.answer {
-                ControllerAnswer::Answered => false,
-                ControllerAnswer::TimedOut => true,
-                ControllerAnswer::Unknown => self.is_leaderless || self.lacks_majority(),
-            }
+        let has_second_sign = match self.answer {
+            ControllerAnswer::Answered => false,
+            ControllerAnswer::TimedOut => true,
+            ControllerAnswer::Unknown => self.is_leaderless || self.lacks_majority(),
+        };
+        self.silent_seconds >= MAX_SILENCE_SECONDS && has_second_sign
     }
 }
 
@@ -333,7 +325,7 @@ pub(crate) mod tests {
         let known = |&(id, ..): &Fetcher| KnownVoter { id, address: format!("ctl-{id}:9093"), is_unreachable: false };
         ControllerSample {
             at: Timestamp(NOW * 1000),
-            node: Some(node),
+            own_id: Some(node),
             leader_view: Ok(serde_json::from_value(view).unwrap()),
             voters: voters.iter().map(known).collect(),
             stored_leader: Some((1, LeaderEpoch(7))),
@@ -363,7 +355,7 @@ pub(crate) mod tests {
             (1, vec![in_sync(2), (3, 100, 0, 90)], vec![], QuorumCause::CatchingUp { id: 3, lag_records: Some(400) }),
         ] {
             let voters = [vec![LEADER], others].concat();
-            assert_eq!(sample(node, &voters, &observers).cause(), cause, "{node} {voters:?} {observers:?}");
+            assert_eq!(sample(node, &voters, &observers).quorum_cause(), cause, "{node} {voters:?} {observers:?}");
         }
     }
 
@@ -379,9 +371,9 @@ pub(crate) mod tests {
     fn open_ports_prove_nothing_but_a_closed_one_does() {
         let mut sample = sample(1, &[LEADER, (2, 500, 0, 0), (3, 500, 0, 0)], &[]);
         sample.leader_view = Err(NoLeaderView::NeedsLogin);
-        assert_eq!(sample.cause(), QuorumCause::Unknown(NoLeaderView::NeedsLogin));
+        assert_eq!(sample.quorum_cause(), QuorumCause::Unknown(NoLeaderView::NeedsLogin));
         sample.voters[2].is_unreachable = true;
-        assert_eq!(sample.cause(), QuorumCause::VotersUnreachable(vec![3]));
+        assert_eq!(sample.quorum_cause(), QuorumCause::VotersUnreachable(vec![3]));
     }
 
     fn with_down(down: usize, controllers: usize) -> QuorumFacts {

@@ -37,12 +37,11 @@ pub(crate) struct Diagnosis {
     /// The command that takes the place of the advice, if krescue has a plan for it.
     pub(crate) command: Option<PlanCommand>,
     /// The key and the words of the step in the dashboard, if they differ from its text.
-    pub(crate) on_screen: Option<(Option<char>, String)>,
-    /// The hash of the plan that it is about.
-    pub(crate) plan: Option<String>,
+    pub(crate) dashboard_step: Option<(Option<char>, String)>,
+    pub(crate) plan_hash: Option<String>,
 }
 
-/// What the rules about a running broker have found, and what they could read.
+/// The result of diagnosing a running broker, and which sources could be read for it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct DiagnosisRun {
     /// The diagnoses, worst first.
@@ -67,28 +66,27 @@ impl Diagnosis {
             advice: advice.into(),
             advice_code: code,
             command: None,
-            on_screen: None,
-            plan: None,
+            dashboard_step: None,
+            plan_hash: None,
         }
     }
 
     /// Checks whether it only says that a follower lags, which another rule may explain.
-    pub(super) fn is_symptom(&self) -> bool {
+    pub(super) fn is_lag_symptom(&self) -> bool {
         [Self::FOLLOWER_BEHIND, Self::FOLLOWER_STALLED].contains(&self.code)
     }
 
-    /// Returns the diagnosis with the advice of its `cause`.
-    pub(crate) fn explained_by(self, cause: &Self) -> Self {
-        let Self { advice, advice_code, command, on_screen, .. } = cause.clone();
-        Self { advice, advice_code, command, on_screen, ..self }
+    pub(crate) fn with_advice_of(self, cause: &Self) -> Self {
+        let Self { advice, advice_code, command, dashboard_step, .. } = cause.clone();
+        Self { advice, advice_code, command, dashboard_step, ..self }
     }
 
-    pub(crate) fn on_screen(self, key: Option<char>, words: impl Into<String>) -> Self {
-        Self { on_screen: Some((key, words.into())), ..self }
+    pub(crate) fn with_dashboard_step(self, key: Option<char>, words: impl Into<String>) -> Self {
+        Self { dashboard_step: Some((key, words.into())), ..self }
     }
 }
 
 /// Checks whether someone else has replaced the values that the plan `hash` had set.
-pub(crate) fn is_replaced(diagnoses: &[Diagnosis], hash: &str) -> bool {
-    diagnoses.iter().any(|found| found.code == Diagnosis::SETTING_REPLACED && found.plan.as_deref() == Some(hash))
+pub(crate) fn is_setting_replaced(diagnoses: &[Diagnosis], hash: &str) -> bool {
+    diagnoses.iter().any(|found| found.code == Diagnosis::SETTING_REPLACED && found.plan_hash.as_deref() == Some(hash))
 }

@@ -8,15 +8,15 @@ use super::controller::tests::{LEADER, sample};
 use super::controller::{ControllerSample, FileTotal, MetadataLogSample, NoLeaderView, NodeKind};
 use super::diagnosis::{Diagnosis, Harm};
 use super::facts::{ClusterHealth, Membership};
-use super::startup::{Hazard, HazardStage, StartupCheck, count_losses};
+use super::startup::{HazardStage, StartupCheck, StartupHazard, count_losses};
 use super::{
-    ClusterAnswer, DirSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, OngoingStartup, ProcessPhase, Refusals,
-    WorstPartitions,
+    ClusterAnswer, DirHealthSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, OngoingStartup, ProcessPhase,
+    WorstPartitions, WriteRefusals,
 };
-use crate::check::judge_process;
-use crate::check::verdict::Label;
+use crate::check::judge_health;
+use crate::check::verdict::VerdictLabel;
 use crate::log::{FindingCode, Severity};
-use crate::observe::cluster::{BrokerVolume, InSyncIn};
+use crate::observe::cluster::{BrokerVolume, InSyncEstimate};
 use crate::observe::server_log::{LineTime, LoggedProblem, StartupEnd, StartupEvent, StartupPhase};
 use crate::observe::{StartupAttempt, StartupHistory, StartupReport};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
@@ -36,7 +36,7 @@ fn in_sync() -> ClusterHealth {
 
 /// Four replicas of this broker are outside the ISR.
 fn lagging() -> ClusterHealth {
-    ClusterHealth { under_replicated: 4, behind_here: 4, lagging_broker: Some(1), ..in_sync() }
+    ClusterHealth { under_replicated: 4, out_of_sync_here: 4, lagging_broker: Some(1), ..in_sync() }
 }
 
 fn diagnosis(code: &'static str, harm: Harm) -> Diagnosis {
@@ -45,22 +45,22 @@ fn diagnosis(code: &'static str, harm: Harm) -> Diagnosis {
 
 #[test]
 fn a_dead_peer_outranks_the_lag() {
-    let health = judge_process(&answered(&ClusterHealth { dead_peer: Some(2), ..lagging() }), None);
+    let health = judge_health(&answered(&ClusterHealth { dead_peer: Some(2), ..lagging() }), None);
     let effect = WorstPartitions::UnderReplicated(4);
-    assert_eq!((health.label, health.also), (Label::Degraded, None));
+    assert_eq!((health.label, health.second_cause), (VerdictLabel::Degraded, None));
     assert_eq!(health.cause, HealthCause::PeerFault { peer: 2, dir: None, effect });
 }
 
 #[test]
 fn refused_writes_have_their_own_label_and_the_released_name() {
     let mut leaderless = ClusterHealth { dead_peer: Some(2), ..lagging() };
-    leaderless.sums.without_leader = 1;
+    leaderless.totals.without_leader = 1;
     let in_log = &[diagnosis(Diagnosis::WRITES_REFUSED, Harm::Outage)];
     let without_answer = HealthFacts { diagnoses: in_log, ..HealthFacts::default() };
     for facts in [answered(&leaderless), without_answer] {
-        let health = judge_process(&facts, None);
-        assert_eq!((health.label, health.writes.name()), (Label::WritesFail, "refused"));
-        assert_eq!(health.label.name(), "degraded");
+        let health = judge_health(&facts, None);
+        assert_eq!((health.label, health.writes.name()), (VerdictLabel::WritesFail, "refused"));
+        assert_eq!(health.label.json_name(), "degraded");
         assert!(health.needs_attention);
         let headline = crate::present::broker_verdict::health_headline(&health);
         assert_eq!(headline.split('.').next(), Some("DEGRADED: WRITES FAIL"));
@@ -70,8 +70,8 @@ fn refused_writes_have_their_own_label_and_the_released_name() {
 #[test]
 fn writes_are_said_to_succeed_only_with_all_the_evidence() {
     let mut known = lagging();
-    known.sums.partitions = 4;
-    let writes = |facts: HealthFacts<'_>| judge_process(&facts, None).writes.name();
+    known.totals.partitions = 4;
+    let writes = |facts: HealthFacts<'_>| judge_health(&facts, None).writes.name();
     assert_eq!(writes(answered(&known)), "accepted");
     assert_eq!(writes(answered(&ClusterHealth { lacks_min_isr: true, ..known })), "unknown");
     assert_eq!(writes(answered(&ClusterHealth { silent_peer: Some(2), ..known })), "unknown");
@@ -87,63 +87,68 @@ fn a_log_dir_that_only_the_broker_reports_as_offline_outranks_the_lag() {
     let offline = json!({"broker": 1, "dir": "/d2", "state": "offline", "replicas": 0, "moving_here": 0});
     let volumes: &[BrokerVolume] = &[serde_json::from_value(offline).unwrap()];
     let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_STALLED, Harm::Risk)];
-    let health = judge_process(&HealthFacts { volumes, diagnoses, ..answered(&lagging()) }, None);
+    let health = judge_health(&HealthFacts { volumes, diagnoses, ..answered(&lagging()) }, None);
     assert_eq!(health.cause, HealthCause::FailedDir { dir: "/d2".into(), state: LogDirState::Offline });
-    assert_eq!(health.also, None);
+    assert_eq!(health.second_cause, None);
 }
 
 #[test]
 fn a_lost_quorum_outranks_whatever_the_old_isr_shows() {
     let diagnoses = &[diagnosis("writes_refused", Harm::Outage), diagnosis(Diagnosis::QUORUM_LOST, Harm::Outage)];
     for answer in [in_sync(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
-        let health = judge_process(&HealthFacts { diagnoses, ..answered(&answer) }, None);
-        assert_eq!((health.cause.diagnosis(), &health.also), (diagnoses.last(), &None));
+        let health = judge_health(&HealthFacts { diagnoses, ..answered(&answer) }, None);
+        assert_eq!((health.cause.diagnosis(), &health.second_cause), (diagnoses.last(), &None));
     }
 }
 
 #[test]
 fn an_isr_with_a_silent_broker_is_no_all_clear() {
-    for (silent_peer, label) in [(None, Label::Healthy), (Some(2), Label::Unknown)] {
-        assert_eq!(judge_process(&answered(&ClusterHealth { silent_peer, ..in_sync() }), None).label, label);
+    for (silent_peer, label) in [(None, VerdictLabel::Healthy), (Some(2), VerdictLabel::Unknown)] {
+        assert_eq!(judge_health(&answered(&ClusterHealth { silent_peer, ..in_sync() }), None).label, label);
     }
 }
 
 #[test]
 fn healthy_needs_every_source() {
     let answer = in_sync();
-    let label = |sources| judge_process(&HealthFacts { sources, ..answered(&answer) }, None).label;
-    assert_eq!(label(None), Label::Checking);
+    let label = |sources| judge_health(&HealthFacts { sources, ..answered(&answer) }, None).label;
+    assert_eq!(label(None), VerdictLabel::Checking);
     for left_out in 0..HEALTH_SOURCES.len() {
         let mut read = HEALTH_SOURCES.to_vec();
         read.remove(left_out);
-        assert_eq!(label(Some(CheckSources::read(&read))), Label::Unknown);
+        assert_eq!(label(Some(CheckSources::read(&read))), VerdictLabel::Unknown);
     }
 }
 
 #[test]
 fn a_broker_that_cannot_create_files_is_not_healthy() {
     for (code, label) in [
-        (FindingCode::NoInodes, Label::Degraded),
-        (FindingCode::WrongOwner, Label::Degraded),
+        (FindingCode::NoInodes, VerdictLabel::Degraded),
+        (FindingCode::WrongOwner, VerdictLabel::Degraded),
         // Kafka has deleted a file while it was read.
-        (FindingCode::Unreadable, Label::Healthy),
+        (FindingCode::Unreadable, VerdictLabel::Healthy),
     ] {
         let problems = [Problem::new(code, StartupEffect::DirOffline, "")];
-        assert_eq!(judge_process(&answered(&in_sync()), Some(&problems)).label, label);
+        assert_eq!(judge_health(&answered(&in_sync()), Some(&problems)).label, label);
     }
     let few_inodes = [Problem::new(FindingCode::NoInodes, StartupEffect::FailsLater, "")];
-    assert_eq!(judge_process(&answered(&in_sync()), Some(&few_inodes)).label, Label::Degraded);
+    assert_eq!(judge_health(&answered(&in_sync()), Some(&few_inodes)).label, VerdictLabel::Degraded);
 }
 
 #[test]
 fn a_filling_volume_needs_attention_whatever_the_verdict_names() {
     for (free, is_filling) in [(3 << 30, true), (60 << 30, false)] {
         let space = SpaceFacts { total: 100 << 30, free, free_root: free, inodes: None, free_inodes: None };
-        let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
-        let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Online, free: Some(free), pressure };
+        let pressure = Some(Pressure::assess(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
+        let dir = DirHealthSample {
+            path: "/d".into(),
+            name: "d".into(),
+            state: LogDirState::Online,
+            free: Some(free),
+            pressure,
+        };
         for answer in [in_sync(), lagging(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
-            let health = judge_process(&HealthFacts { dirs: vec![dir.clone()], ..answered(&answer) }, None);
+            let health = judge_health(&HealthFacts { dirs: vec![dir.clone()], ..answered(&answer) }, None);
             assert_eq!(health.needs_attention, is_filling, "{health:?}");
         }
     }
@@ -152,61 +157,81 @@ fn a_filling_volume_needs_attention_whatever_the_verdict_names() {
 #[test]
 fn a_replica_of_a_live_peer_is_catching_up() {
     let answer = ClusterHealth { under_replicated: 1, lagging_broker: Some(2), ..in_sync() };
-    assert_eq!(judge_process(&answered(&answer), None).label, Label::CatchingUp);
+    assert_eq!(judge_health(&answered(&answer), None).label, VerdictLabel::CatchingUp);
 }
 
 #[test]
 fn only_a_shrinking_lag_is_waited_for() {
     for (estimate, label, waits) in [
-        (InSyncIn::Seconds(30), Label::CatchingUp, true),
-        (InSyncIn::Unknown, Label::CatchingUp, false),
-        (InSyncIn::Never, Label::Degraded, false),
+        (InSyncEstimate::Seconds(30), VerdictLabel::CatchingUp, true),
+        (InSyncEstimate::Unknown, VerdictLabel::CatchingUp, false),
+        (InSyncEstimate::Never, VerdictLabel::Degraded, false),
     ] {
-        let health = judge_process(&HealthFacts { in_sync_in: Some(estimate), ..answered(&lagging()) }, None);
+        let health = judge_health(&HealthFacts { in_sync_in: Some(estimate), ..answered(&lagging()) }, None);
         assert_eq!((health.label, health_step(&health).text().unwrap().starts_with("Wait")), (label, waits));
     }
     let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_STALLED, Harm::Risk)];
-    assert_eq!(judge_process(&HealthFacts { diagnoses, ..answered(&lagging()) }, None).label, Label::Degraded);
+    assert_eq!(judge_health(&HealthFacts { diagnoses, ..answered(&lagging()) }, None).label, VerdictLabel::Degraded);
 }
 
 #[test]
 fn a_fenced_broker_outranks_the_under_replication_that_follows_from_it() {
-    let health = judge_process(&answered(&ClusterHealth { membership: Membership::Fenced, ..lagging() }), None);
-    assert_eq!((health.cause, health.also), (HealthCause::Absent(Membership::Fenced), None));
+    let health = judge_health(&answered(&ClusterHealth { membership: Membership::Fenced, ..lagging() }), None);
+    assert_eq!((health.cause, health.second_cause), (HealthCause::FencedOrSilent(Membership::Fenced), None));
 }
 
 #[test]
 fn the_preflight_rules_overrule_the_measured_space() {
-    let dir =
-        DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Online, free: Some(0), pressure: None };
+    let dir = DirHealthSample {
+        path: "/d".into(),
+        name: "d".into(),
+        state: LogDirState::Online,
+        free: Some(0),
+        pressure: None,
+    };
     let answer = in_sync();
     let facts = HealthFacts { dirs: vec![dir], ..answered(&answer) };
-    assert_eq!(judge_process(&facts, None).label, Label::DiskFull);
-    assert_eq!(judge_process(&facts, Some(&[])).label, Label::Healthy);
+    assert_eq!(judge_health(&facts, None).label, VerdictLabel::DiskFull);
+    assert_eq!(judge_health(&facts, Some(&[])).label, VerdictLabel::Healthy);
 }
 
 #[test]
 fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_offline_dir() {
-    let passed = StartupCheck { is_clean: true, ..StartupCheck::default() };
-    for (free, check, label) in
-        [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
-    {
+    let passed = StartupCheck { has_clean_shutdown: true, ..StartupCheck::default() };
+    for (free, startup_check, label) in [
+        (1 << 20, None, VerdictLabel::DiskFull),
+        (1 << 20, Some(&passed), VerdictLabel::Starting),
+        (1 << 30, None, VerdictLabel::Starting),
+    ] {
         let space = SpaceFacts { total: 1 << 40, free, free_root: free, inodes: None, free_inodes: None };
-        let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
-        let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Online, free: Some(free), pressure };
-        let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };
-        assert_eq!(judge_process(&facts, None).label, label);
-        let during = |phase| {
-            judge_process(&HealthFacts { phase, check, dirs: facts.dirs.clone(), ..HealthFacts::default() }, None).label
+        let pressure = Some(Pressure::assess(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
+        let dir = DirHealthSample {
+            path: "/d".into(),
+            name: "d".into(),
+            state: LogDirState::Online,
+            free: Some(free),
+            pressure,
         };
-        assert_eq!(during(ProcessPhase::Failing), if free == 1 << 20 { Label::DiskFull } else { Label::Stopping });
-        assert_eq!(during(ProcessPhase::Stopping), Label::Stopping);
+        let facts =
+            HealthFacts { phase: ProcessPhase::Launching, startup_check, dirs: vec![dir], ..HealthFacts::default() };
+        assert_eq!(judge_health(&facts, None).label, label);
+        let during = |phase| {
+            judge_health(
+                &HealthFacts { phase, startup_check, dirs: facts.dirs.clone(), ..HealthFacts::default() },
+                None,
+            )
+            .label
+        };
+        assert_eq!(
+            during(ProcessPhase::Failing),
+            if free == 1 << 20 { VerdictLabel::DiskFull } else { VerdictLabel::Stopping }
+        );
+        assert_eq!(during(ProcessPhase::Stopping), VerdictLabel::Stopping);
         let fenced = ClusterHealth { membership: Membership::Fenced, ..lagging() };
         for (answer, state) in [(fenced, LogDirState::Online), (lagging(), LogDirState::Offline)] {
-            let dirs = vec![DirSample { state, ..facts.dirs[0].clone() }];
-            let health = judge_process(&HealthFacts { dirs, ..answered(&answer) }, Some(&[]));
-            assert_eq!(health.label, if free == 1 << 20 { Label::DiskFull } else { Label::Degraded });
+            let dirs = vec![DirHealthSample { state, ..facts.dirs[0].clone() }];
+            let health = judge_health(&HealthFacts { dirs, ..answered(&answer) }, Some(&[]));
+            assert_eq!(health.label, if free == 1 << 20 { VerdictLabel::DiskFull } else { VerdictLabel::Degraded });
         }
     }
 }
@@ -214,13 +239,18 @@ fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_
 #[test]
 fn a_restart_waits_for_a_dead_peer() {
     for (dead_peer, restarts) in [(None, true), (Some(3), false)] {
-        let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Offline, free: None, pressure: None };
+        let dir = DirHealthSample {
+            path: "/d".into(),
+            name: "d".into(),
+            state: LogDirState::Offline,
+            free: None,
+            pressure: None,
+        };
         let answer = ClusterHealth { dead_peer, under_replicated: 1, ..in_sync() };
-        let step = health_step(&judge_process(&HealthFacts { dirs: vec![dir], ..answered(&answer) }, None));
+        let step = health_step(&judge_health(&HealthFacts { dirs: vec![dir], ..answered(&answer) }, None));
         assert_eq!(step.kind == StepKind::RepairDisk { is_offline: true }, restarts);
         let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_FAILED, Harm::Risk)];
-        let step = health_step(&judge_process(&HealthFacts { diagnoses, ..answered(&answer) }, None));
+        let step = health_step(&judge_health(&HealthFacts { diagnoses, ..answered(&answer) }, None));
         assert_eq!(step.has_code(Diagnosis::FOLLOWER_FAILED), restarts);
     }
 }
@@ -230,7 +260,7 @@ fn a_fenced_or_silent_broker_is_in_danger_and_the_peer_of_a_dead_one_is_not() {
     for (membership, is_danger) in [(Membership::Fenced, true), (Membership::Silent, true), (Membership::Active, false)]
     {
         let answer = ClusterHealth { membership, dead_peer: Some(2), ..lagging() };
-        assert_eq!(judge_process(&answered(&answer), None).needs_attention, is_danger);
+        assert_eq!(judge_health(&answered(&answer), None).needs_attention, is_danger);
     }
 }
 
@@ -241,7 +271,7 @@ fn an_offline_log_dir_is_no_data_loss() {
 }
 
 /// Judges a startup at second `now`, after `failures`. Its recovery threads last read at second 100.
-fn startup(phase: StartupPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) -> Health {
+fn startup(phase: StartupPhase, now: i64, failures: &[&str], hazards: Vec<StartupHazard>) -> Health {
     let report = json!({
         "at": 100_000, "began": 0, "phase": phase, "dirs": [], "works": [], "finished": [], "segments_done": 0,
         "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
@@ -258,7 +288,7 @@ fn startup(phase: StartupPhase, now: i64, failures: &[&str], hazards: Vec<Hazard
     let check = StartupCheck { hazards, ..StartupCheck::default() };
     let startup =
         OngoingStartup { report, history, problems: &[], watched_since: Timestamp(0), now: Timestamp(now * 1000) };
-    judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
+    judge_health(&HealthFacts { startup: Some(startup), startup_check: Some(&check), ..HealthFacts::default() }, None)
 }
 
 #[test]
@@ -277,7 +307,10 @@ fn a_slow_recovery_is_stopped_only_if_that_beats_its_best_rate() {
         let history = &StartupHistory::default();
         let startup =
             OngoingStartup { report, history, problems: &[], watched_since: Timestamp(since_ms), now: report.at };
-        judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
+        judge_health(
+            &HealthFacts { startup: Some(startup), startup_check: Some(&check), ..HealthFacts::default() },
+            None,
+        )
     };
     let judge = |least_s, left_s, bytes| judge_since(0, least_s, left_s, bytes);
     let stop = Some("kill -9 7".to_owned());
@@ -303,25 +336,31 @@ fn a_startup_that_stands_still_is_not_waited_for() {
 #[test]
 fn a_cause_is_gone_only_once_the_facts_show_it() {
     let denied = &["java.nio.file.AccessDeniedException: /d/t-0"; 3];
-    assert_eq!(startup(StartupPhase::Loading, 101, denied, vec![]).label, Label::CrashLoop);
-    assert_eq!(startup(StartupPhase::CatchingUp, 101, denied, vec![]).label, Label::Starting);
+    assert_eq!(startup(StartupPhase::Loading, 101, denied, vec![]).label, VerdictLabel::CrashLoop);
+    assert_eq!(startup(StartupPhase::CatchingUp, 101, denied, vec![]).label, VerdictLabel::Starting);
     let full = &["java.io.IOException: No space left on device"; 3];
-    let still_full = vec![Hazard { reason: String::new(), reach: HazardStage::Whole }];
+    let still_full = vec![StartupHazard { reason: String::new(), stage: HazardStage::WholeStartup }];
     assert!(health_step(&startup(StartupPhase::CatchingUp, 101, full, still_full)).kind.is_stop());
 }
 
 #[test]
 fn a_forbidden_startup_after_two_failed_ones_is_a_crash_loop() {
-    for (failures, label) in [(1, Label::Starting), (2, Label::CrashLoop)] {
+    for (failures, label) in [(1, VerdictLabel::Starting), (2, VerdictLabel::CrashLoop)] {
         let full = vec!["java.io.IOException: No space left on device"; failures];
-        let still_full = vec![Hazard { reason: String::new(), reach: HazardStage::Whole }];
+        let still_full = vec![StartupHazard { reason: String::new(), stage: HazardStage::WholeStartup }];
         let health = startup(StartupPhase::Loading, 101, &full, still_full);
         assert_eq!((health.label, health_step(&health).kind.is_stop()), (label, true));
     }
 }
 
 /// Returns the verdict on a startup of `age` seconds. Two startups before it began 70 s apart, and lasted 60 s.
-fn after_two(earlier: &StartupAttempt, oom_kills: usize, phase: StartupPhase, age: i64, is_clean: bool) -> Label {
+fn after_two(
+    earlier: &StartupAttempt,
+    oom_kills: usize,
+    phase: StartupPhase,
+    age: i64,
+    has_clean_shutdown: bool,
+) -> VerdictLabel {
     let report = json!({
         "at": age * 1000, "began": 0, "phase": phase, "dirs": [], "works": [], "finished": [], "segments_done": 0,
         "troubles": [], "refused": 0, "sources": [],
@@ -331,9 +370,10 @@ fn after_two(earlier: &StartupAttempt, oom_kills: usize, phase: StartupPhase, ag
     let mut history = StartupHistory { failed: vec![at(0), at(70_000)], ..StartupHistory::default() };
     history.supervision.kills =
         vec![serde_json::from_value(json!({"pid": 7, "at_s": 1, "by_cgroup": true})).unwrap(); oom_kills];
-    let check = StartupCheck { is_clean, ..StartupCheck::default() };
+    let check = StartupCheck { has_clean_shutdown, ..StartupCheck::default() };
     let startup = OngoingStartup { report, history: &history, problems: &[], watched_since: report.at, now: report.at };
-    judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None).label
+    judge_health(&HealthFacts { startup: Some(startup), startup_check: Some(&check), ..HealthFacts::default() }, None)
+        .label
 }
 
 #[test]
@@ -344,18 +384,18 @@ fn a_limit_that_ended_the_startups_is_gone_only_after_a_change() {
     let heap = StartupEnd::Died { cause: "java.lang.OutOfMemoryError: Java heap space".to_owned() };
     for (earlier, oom_kills, phase, age, is_clean, label) in [
         // Nothing has changed, although this startup is clean, or has got further.
-        (attempt(probe(), (0, 0), false), 0, Starting, 5, true, Label::CrashLoop),
-        (attempt(probe(), (3, 9), false), 0, Starting, 5, true, Label::CrashLoop),
-        (attempt(probe(), (8, 9), true), 0, CatchingUp, 55, false, Label::CrashLoop),
-        (attempt(StartupEnd::Killed, (8, 9), true), 2, CatchingUp, 55, false, Label::CrashLoop),
-        (attempt(heap.clone(), (8, 9), true), 0, CatchingUp, 55, false, Label::CrashLoop),
+        (attempt(probe(), (0, 0), false), 0, Starting, 5, true, VerdictLabel::CrashLoop),
+        (attempt(probe(), (3, 9), false), 0, Starting, 5, true, VerdictLabel::CrashLoop),
+        (attempt(probe(), (8, 9), true), 0, CatchingUp, 55, false, VerdictLabel::CrashLoop),
+        (attempt(StartupEnd::Killed, (8, 9), true), 2, CatchingUp, 55, false, VerdictLabel::CrashLoop),
+        (attempt(heap.clone(), (8, 9), true), 0, CatchingUp, 55, false, VerdictLabel::CrashLoop),
         // An offline recovery shortens the startup, but gives it no memory.
-        (attempt(StartupEnd::Killed, (3, 9), true), 0, Starting, 5, true, Label::Starting),
-        (attempt(StartupEnd::Killed, (3, 9), true), 2, Starting, 5, true, Label::CrashLoop),
+        (attempt(StartupEnd::Killed, (3, 9), true), 0, Starting, 5, true, VerdictLabel::Starting),
+        (attempt(StartupEnd::Killed, (3, 9), true), 2, Starting, 5, true, VerdictLabel::CrashLoop),
         // The limit was raised.
-        (attempt(probe(), (8, 9), true), 0, CatchingUp, 120, false, Label::Starting),
-        (attempt(StartupEnd::Killed, (8, 9), true), 2, CatchingUp, 120, false, Label::Starting),
-        (attempt(heap, (8, 9), true), 0, CatchingUp, 120, false, Label::Starting),
+        (attempt(probe(), (8, 9), true), 0, CatchingUp, 120, false, VerdictLabel::Starting),
+        (attempt(StartupEnd::Killed, (8, 9), true), 2, CatchingUp, 120, false, VerdictLabel::Starting),
+        (attempt(heap, (8, 9), true), 0, CatchingUp, 120, false, VerdictLabel::Starting),
     ] {
         assert_eq!(after_two(&earlier, oom_kills, phase, age, is_clean), label, "{earlier:?} {oom_kills} {age}");
     }
@@ -366,11 +406,11 @@ fn a_controller_reports_refused_writes_unless_its_metadata_is_old() {
     let in_sync = sample(2, &[LEADER, (2, 500, 0, 0), (3, 500, 0, 0)], &[]);
     let without_login = ControllerSample { leader_view: Err(NoLeaderView::NeedsLogin), ..in_sync.clone() };
     for (sample, age_ms, leaderless, below_min_isr, label) in [
-        (&in_sync, 0, 0, 0, Label::Healthy),
-        (&in_sync, 0, 1, 0, Label::WritesFail),
-        (&in_sync, 0, 0, 1, Label::WritesFail),
-        (&without_login, 500, 1, 0, Label::WritesFail),
-        (&without_login, 60_000, 1, 0, Label::Unknown),
+        (&in_sync, 0, 0, 0, VerdictLabel::Healthy),
+        (&in_sync, 0, 1, 0, VerdictLabel::WritesFail),
+        (&in_sync, 0, 0, 1, VerdictLabel::WritesFail),
+        (&without_login, 500, 1, 0, VerdictLabel::WritesFail),
+        (&without_login, 60_000, 1, 0, VerdictLabel::Unknown),
     ] {
         let log = MetadataLogSample {
             dir: "/m".into(),
@@ -383,11 +423,11 @@ fn a_controller_reports_refused_writes_unless_its_metadata_is_old() {
             fenced_brokers: vec![4],
             topics: 1,
             partitions: 3,
-            refusals: Refusals { leaderless, below_min_isr },
+            refusals: WriteRefusals { leaderless, below_min_isr },
         };
         let node_kind = NodeKind::Controller(Some(Arc::new(ControllerSample { log: Some(log), ..sample.clone() })));
         let sources = Some(CheckSources::read(HEALTH_SOURCES));
-        assert_eq!(judge_process(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
+        assert_eq!(judge_health(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
     }
 }
 
@@ -397,20 +437,20 @@ fn a_dedicated_controller_is_healthy_only_with_its_leaders_answer_and_its_own_fi
     let without_login = ControllerSample { leader_view: Err(NoLeaderView::NeedsLogin), ..in_sync.clone() };
     let read = || Some(CheckSources::read(HEALTH_SOURCES));
     for (sample, sources, label) in [
-        (Some(&in_sync), read(), Label::Healthy),
-        (Some(&in_sync), Some(CheckSources::default()), Label::Unknown),
-        (Some(&in_sync), None, Label::Checking),
-        (Some(&without_login), read(), Label::Unknown),
-        (None, read(), Label::Checking),
+        (Some(&in_sync), read(), VerdictLabel::Healthy),
+        (Some(&in_sync), Some(CheckSources::default()), VerdictLabel::Unknown),
+        (Some(&in_sync), None, VerdictLabel::Checking),
+        (Some(&without_login), read(), VerdictLabel::Unknown),
+        (None, read(), VerdictLabel::Checking),
     ] {
         let node_kind = NodeKind::Controller(sample.cloned().map(Arc::new));
-        assert_eq!(judge_process(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
+        assert_eq!(judge_health(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
     }
 }
 
 #[test]
 fn an_emptied_segment_is_not_healthy_until_its_loss_is_settled() {
     let emptied = Problem::new(FindingCode::SegmentEmptied, StartupEffect::Nothing, "").partition("orders-0");
-    let label = |severity| judge_process(&answered(&in_sync()), Some(&[emptied.clone().severity(severity)])).label;
-    assert_eq!([Severity::Loss, Severity::Routine].map(label), [Label::Degraded, Label::Healthy]);
+    let label = |severity| judge_health(&answered(&in_sync()), Some(&[emptied.clone().severity(severity)])).label;
+    assert_eq!([Severity::Loss, Severity::Routine].map(label), [VerdictLabel::Degraded, VerdictLabel::Healthy]);
 }

@@ -8,7 +8,7 @@ use crate::plan::preflight::min_isr_of;
 
 /// What is known about the writes of producers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Writes {
+pub(crate) enum WriteStatus {
     /// The cluster reports that partitions have no leader, or too few in-sync replicas.
     Refused(WorstPartitions),
     /// Only the broker's log shows that it refuses writes.
@@ -22,10 +22,10 @@ pub(crate) enum Writes {
     Unknown,
 }
 
-impl Writes {
+impl WriteStatus {
     /// Returns `Accepted` only on full evidence: a current ISR, known `min.insync.replicas` for all partitions, and no
     /// diagnosed outage. Anything less is `Unknown`, so that "Writes still succeed" never rests on missing data.
-    pub(super) fn of(facts: &HealthFacts<'_>) -> Self {
+    pub(super) fn judge(facts: &HealthFacts<'_>) -> Self {
         if !facts.is_serving() {
             return Self::Unknown;
         }
@@ -35,11 +35,9 @@ impl Writes {
         if facts.diagnoses.iter().any(|found| found.code == Diagnosis::WRITES_REFUSED) {
             return Self::RefusedInLog;
         }
-        let Some(answer) = facts.answer() else {
-            return Self::Unknown;
-        };
-        let is_isr_current = answer.silent_peer.is_none() && facts.absence().is_none();
-        let knows_partitions = answer.sums.partitions > 0 && !facts.has_hidden_topics && !answer.lacks_min_isr;
+        let Some(answer) = facts.cluster_health() else { return Self::Unknown };
+        let is_isr_current = answer.silent_peer.is_none() && facts.fenced_or_silent().is_none();
+        let knows_partitions = answer.totals.partitions > 0 && !facts.has_hidden_topics && !answer.lacks_min_isr;
         let has_outage = facts.diagnoses.iter().any(|found| found.harm == Harm::Outage);
         if is_isr_current && knows_partitions && !has_outage {
             return Self::Accepted { under_replicated: answer.under_replicated, is_local: answer.node_id.is_some() };
@@ -63,15 +61,16 @@ impl Writes {
 
 /// Returns the worst state in which partitions refuse writes, if any do.
 pub(super) fn refusing_partitions(facts: &HealthFacts<'_>) -> Option<WorstPartitions> {
-    if let Some(controller) = facts.node_kind.sample() {
+    if let Some(controller) = facts.node_kind.controller_sample() {
         return controller.current_log()?.refusals.worst();
     }
-    let sums = facts.answer()?.sums;
-    Refusals { leaderless: sums.without_leader, below_min_isr: sums.under_min_isr }.worst()
+    let sums = facts.cluster_health()?.totals;
+    WriteRefusals { leaderless: sums.without_leader, below_min_isr: sums.under_min_isr }.worst()
 }
 
+/// How many partitions refuse writes, by cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Refusals {
+pub(crate) struct WriteRefusals {
     pub(crate) leaderless: u64,
     pub(crate) below_min_isr: u64,
 }
@@ -85,19 +84,19 @@ pub(crate) struct PartitionReplication<'a> {
     pub(crate) in_sync: usize,
 }
 
-impl Refusals {
-    /// `of_broker` is the `min.insync.replicas` of a configuration file, which applies unless `image` has one.
+impl WriteRefusals {
+    /// `default_min_isr` is the `min.insync.replicas` of a configuration file, which applies unless `image` has one.
     pub(crate) fn count<'a>(
         partitions: impl Iterator<Item = PartitionReplication<'a>>,
         image: &MetadataImage,
-        of_broker: Option<i32>,
+        default_min_isr: Option<i32>,
     ) -> Self {
         let mut refusals = Self::default();
         for partition in partitions {
             if !partition.has_leader {
                 refusals.leaderless += 1;
             } else if partition.in_sync < partition.replicas {
-                let min_isr = usize::try_from(min_isr_of(image, partition.topic, of_broker)).unwrap_or(1);
+                let min_isr = usize::try_from(min_isr_of(image, partition.topic, default_min_isr)).unwrap_or(1);
                 refusals.below_min_isr += u64::from(partition.in_sync < min_isr);
             }
         }

@@ -12,8 +12,8 @@ use crate::cli::command::{
     replicas, rescue_pod, retention, salvage, scan, segments, status, stop, transactions, truncate, undo, verify,
     volumes, watch,
 };
-use crate::cli::output::{Colored, Console, HeartbeatMode, Options, terminal_columns};
-use crate::settings::{SYSTEM_FILE, SettingFlags, Settings};
+use crate::cli::output::{ColoredStreams, Console, HeartbeatMode, OutputOptions, terminal_columns};
+use crate::settings::{SYSTEM_SETTINGS_FILE, SettingFlags, Settings};
 use crate::terms::TopicPartition;
 
 /// The commands.
@@ -107,12 +107,12 @@ pub(in crate::cli) enum Command {
     #[command(hide = true)]
     Options,
     #[command(skip)]
-    Incomplete(Incomplete),
+    Incomplete(IncompleteCommand),
 }
 
 /// A command that lacks the argument which says what to change.
 #[derive(Debug)]
-pub(in crate::cli) enum Incomplete {
+pub(in crate::cli) enum IncompleteCommand {
     Undo,
     /// The value is that of `--on`.
     Cleanup(Option<PathBuf>),
@@ -140,7 +140,7 @@ pub(in crate::cli) struct Invocation {
 
 impl Invocation {
     /// Returns whether standard output carries data that `--ascii` must not change.
-    pub(in crate::cli) fn prints_data(&self) -> bool {
+    pub(in crate::cli) fn prints_verbatim_data(&self) -> bool {
         self.json
             || matches!(
                 self.command,
@@ -148,9 +148,8 @@ impl Invocation {
             )
     }
 
-    /// Returns whether standard output is JSON, a shell script or roff, whose control characters must not be escaped
-    /// again.
-    pub(in crate::cli) fn is_for_programs(&self) -> bool {
+    /// Returns whether standard output is JSON, a shell script or roff, which must not be escaped for a terminal.
+    pub(in crate::cli) fn prints_machine_format(&self) -> bool {
         self.json || matches!(self.command, Some(Command::Completions(_) | Command::Man))
     }
 
@@ -175,11 +174,12 @@ impl Invocation {
     }
 
     /// Returns for how long the command shows that it is working while it prints nothing else.
-    pub(in crate::cli) fn heartbeat(&self) -> Option<HeartbeatMode> {
+    pub(in crate::cli) fn heartbeat_mode(&self) -> Option<HeartbeatMode> {
+        if self.console() == Console::Dashboard {
+            return None;
+        }
         match &self.command {
-            _ if self.console() == Console::Dashboard => None,
-            // These commands show no heartbeat, because they wait for input or for time to pass, or their output is not
-            // read by a person.
+            // These commands wait for input or for time to pass, or no person reads their output.
             Some(
                 Command::Demo(_) | Command::Job(_) | Command::Prescan(_) | Command::Replay(_) | Command::RescuePod(_),
             ) => None,
@@ -191,7 +191,7 @@ impl Invocation {
         }
     }
 
-    /// Returns whether the command opens the dashboard.
+    /// Returns whether the terminal shows the dashboard or text.
     pub(in crate::cli) fn console(&self) -> Console {
         let has_dashboard = match &self.command {
             None | Some(Command::Demo(_) | Command::Replay(_)) => true,
@@ -202,20 +202,20 @@ impl Invocation {
     }
 
     /// Decides how text is shown, from the options, the environment and the terminal.
-    pub(in crate::cli) fn output_options(&self) -> Options {
+    pub(in crate::cli) fn output_options(&self) -> OutputOptions {
         let is_terminal = io::stdout().is_terminal();
         let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|term| term == "dumb");
         let color = match self.global.color {
             // Text that is built for people also ends up in JSON strings.
-            _ if self.json => Colored::Neither,
-            ColorChoice::Always => Colored::Both,
-            ColorChoice::Never => Colored::Neither,
-            ColorChoice::Auto if no_color || !is_terminal => Colored::Neither,
-            ColorChoice::Auto if io::stderr().is_terminal() => Colored::Both,
-            ColorChoice::Auto => Colored::Stdout,
+            _ if self.json => ColoredStreams::Neither,
+            ColorChoice::Always => ColoredStreams::Both,
+            ColorChoice::Never => ColoredStreams::Neither,
+            ColorChoice::Auto if no_color || !is_terminal => ColoredStreams::Neither,
+            ColorChoice::Auto if io::stderr().is_terminal() => ColoredStreams::Both,
+            ColorChoice::Auto => ColoredStreams::Stdout,
         };
-        Options {
+        OutputOptions {
             verbosity: self.global.verbose,
             color,
             ascii: self.global.ascii || (is_terminal && terminal_needs_ascii()),
@@ -226,6 +226,6 @@ impl Invocation {
 
 /// Returns the `ascii` setting, which follows the locale by default. The command reports settings that are invalid.
 fn terminal_needs_ascii() -> bool {
-    Settings::read(Path::new(SYSTEM_FILE), std::env::vars_os(), &SettingFlags::default())
+    Settings::read(Path::new(SYSTEM_SETTINGS_FILE), std::env::vars_os(), &SettingFlags::default())
         .is_ok_and(|settings| settings.ascii.value)
 }

@@ -9,14 +9,14 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _};
 
 use super::GlobalArgs;
-use super::command::{Command, Incomplete, Invocation};
-use super::words::{first_value, normalize};
+use super::command::{Command, IncompleteCommand, Invocation};
+use super::words::{first_option_value, normalize};
 use crate::cli::help;
 use crate::format::argument::parse_partition;
 use crate::terms::{TopicPartition, shell};
 
 /// The id of the topics and partitions that narrow a command.
-const NAMES: &str = "names";
+const NAMES_ID: &str = "names";
 
 impl Invocation {
     /// Parses the command line, whose first word is the program's name.
@@ -34,13 +34,12 @@ impl Invocation {
     }
 
     /// Returns the value of `--node`. Parsing needs it already, because it looks up the short names of log dirs.
-    pub(in crate::cli) fn node_in(words: &[OsString]) -> Option<String> {
+    pub(in crate::cli) fn node_option_in(words: &[OsString]) -> Option<String> {
         let has_option = words.iter().any(|word| word.as_encoded_bytes().starts_with(b"--node"));
-        has_option.then(|| first_value(&help::grammar(), words, "node"))?
+        if has_option { first_option_value(&help::grammar(), words, "node") } else { None }
     }
 
-    /// Like [`Self::parse`], but also accepts an [`Incomplete`] command.
-    pub(in crate::cli) fn parse_leniently(words: &[OsString]) -> Result<Self, clap::Error> {
+    pub(in crate::cli) fn parse_allowing_incomplete(words: &[OsString]) -> Result<Self, clap::Error> {
         Self::parse(words.to_vec()).or_else(|error| match error.kind() {
             ErrorKind::MissingRequiredArgument => Self::parse_incomplete(words).ok_or(error),
             _ => Err(error),
@@ -59,9 +58,9 @@ impl Invocation {
         let matches = parser.try_get_matches_from(words).ok()?;
         let (name, inner) = matches.subcommand()?;
         let incomplete = match name {
-            "undo" => Incomplete::Undo,
-            "cleanup" if !inner.contains_id(NAMES) => Incomplete::Cleanup(inner.get_one("on").cloned()),
-            "truncate" => Incomplete::Truncate(inner.get_one("partition").cloned()?),
+            "undo" => IncompleteCommand::Undo,
+            "cleanup" if !inner.contains_id(NAMES_ID) => IncompleteCommand::Cleanup(inner.get_one("on").cloned()),
+            "truncate" => IncompleteCommand::Truncate(inner.get_one("partition").cloned()?),
             _ => return None,
         };
         Some(Self {
@@ -83,7 +82,7 @@ pub fn normalized(words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
 
 /// Parses a command line that asks for help or is wrong, with the parser that has the texts for both.
 fn parse_with_help(words: &[OsString]) -> Result<ArgMatches, clap::Error> {
-    let mut parser = help::parser().color(color_for_help(words));
+    let mut parser = help::parser_for_help().color(color_for_help(words));
     if words.iter().any(|word| word == "-h") {
         parser = help::with_short_overview(parser);
     }
@@ -113,11 +112,10 @@ fn color_for_help(words: &[OsString]) -> ColorChoice {
     value.and_then(|value| value.parse().ok()).unwrap_or_default()
 }
 
-/// Returns the values of all partition arguments that contain a directory.
+/// Returns the partitions that were named by a path with a parent directory, so that the path can be checked later.
 fn partition_paths(matches: &ArgMatches) -> Vec<PathBuf> {
-    let ids = matches.ids().map(clap::Id::as_str);
-    let ids = ids.filter(|id| {
-        matches!(*id, NAMES | "past_retention" | "decide")
+    let ids = matches.ids().map(clap::Id::as_str).filter(|id| {
+        matches!(*id, NAMES_ID | "past_retention" | "decide")
             || matches!(matches.try_get_many::<TopicPartition>(id), Ok(Some(_)))
     });
     let values = ids.filter_map(|id| matches.get_raw(id)).flatten();
@@ -139,7 +137,7 @@ fn has_flag(matches: &ArgMatches, id: &str) -> bool {
         || matches.subcommand().is_some_and(|(_, inner)| has_flag(inner, id))
 }
 
-/// The commands that an operator may guess, and the hint for them.
+/// The commands that an operator may guess, separated by spaces, and the hint for them.
 const GUESSED_COMMANDS: [(&str, &str); 10] = [
     (
         "check fsck doctor diagnose",
@@ -172,16 +170,17 @@ const GUESSED_OPTIONS: [(&str, &str); 5] = [
 
 /// Replaces clap's suggestions, which go by spelling, if the meaning of the wrong word is known.
 fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[OsString]) -> clap::Error {
-    let (context, known): (_, &[(&str, &str)]) = match error.kind() {
+    let (word_kind, hints): (_, &[(&str, &str)]) = match error.kind() {
         ErrorKind::InvalidSubcommand => (ContextKind::InvalidSubcommand, &GUESSED_COMMANDS),
         ErrorKind::UnknownArgument => (ContextKind::InvalidArg, &GUESSED_OPTIONS),
         ErrorKind::ValueValidation => (ContextKind::InvalidValue, &[]),
         _ => return error,
     };
-    let Some(word) = error.get(context).map(ToString::to_string) else {
+    let Some(word) = error.get(word_kind).map(ToString::to_string) else {
         return error;
     };
-    let applies = match context {
+    // A guessed command gets a hint only before any real one, and a value only in the place of a topic or partition.
+    let hint_fits = match word_kind {
         ContextKind::InvalidSubcommand => {
             words.iter().take_while(|earlier| **earlier != *word).all(|earlier| root.find_subcommand(earlier).is_none())
         }
@@ -190,8 +189,8 @@ fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[OsString]) -
         }
         _ => true,
     };
-    let guessed = known.iter().find(|(guesses, _)| guesses.split(' ').any(|guess| guess == word));
-    if applies && let Some(hint) = guessed.map(|(_, hint)| (*hint).to_owned()).or_else(|| path_hint(&word)) {
+    let guessed = hints.iter().find(|(guesses, _)| guesses.split(' ').any(|guess| guess == word));
+    if hint_fits && let Some(hint) = guessed.map(|(_, hint)| (*hint).to_owned()).or_else(|| path_hint(&word)) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
@@ -204,7 +203,7 @@ fn path_hint(word: &str) -> Option<String> {
     let path = Some(Path::new(word)).filter(|path| word.contains('/') || path.exists())?;
     let is_config =
         path.extension().is_some_and(|extension| extension == "properties") && !path.ends_with("meta.properties");
-    let start = if is_config {
+    let hint = if is_config {
         "to open the broker of this file: krescue --config"
     } else if path.is_file() {
         "to decode this file: krescue dump"
@@ -213,5 +212,5 @@ fn path_hint(word: &str) -> Option<String> {
     } else {
         "to open this log dir: krescue --log-dirs"
     };
-    Some(format!("{start} {}", shell::quote_path(path)))
+    Some(format!("{hint} {}", shell::quote_path(path)))
 }

@@ -18,12 +18,11 @@ pub(in crate::cli) use crate::format::argument::{parse_partition, parse_time};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HashPrefix(pub String);
 
-/// Parses at least 8 and at most 64 hex digits.
 pub(in crate::cli) fn parse_hash(text: &str) -> Result<HashPrefix, String> {
-    let hex = text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_hex = text.bytes().all(|byte| byte.is_ascii_hexdigit());
     match text.len() {
-        8..=64 if hex => Ok(HashPrefix(text.to_ascii_lowercase())),
-        0..8 if hex => Err("give at least 8 hex digits of the plan's hash".to_owned()),
+        8..=64 if is_hex => Ok(HashPrefix(text.to_ascii_lowercase())),
+        0..8 if is_hex => Err("give at least 8 hex digits of the plan's hash".to_owned()),
         _ => Err("expected a plan's hash: 8 to 64 hex digits, such as 7f3a91c2".to_owned()),
     }
 }
@@ -37,7 +36,7 @@ pub(in crate::cli) fn parse_topic(text: &str) -> Result<String, String> {
 }
 
 /// Works like `parse_topic`, but rejects `KEY=VALUE`, so that a forgotten `--set` does not make a setting a topic.
-pub(in crate::cli) fn parse_further_topic(text: &str) -> Result<String, String> {
+pub(in crate::cli) fn parse_extra_topic(text: &str) -> Result<String, String> {
     if text.contains('=') {
         Err("expected the name of a topic; a setting needs --set".to_owned())
     } else {
@@ -47,7 +46,7 @@ pub(in crate::cli) fn parse_further_topic(text: &str) -> Result<String, String> 
 
 /// Parses `KEY=VALUE` or `TOPIC:KEY=VALUE`. The topic stays in front of the key.
 pub(in crate::cli) fn parse_setting(text: &str) -> Result<(String, String), String> {
-    match text.split_once(':').filter(|parts| !parts.0.contains('=')) {
+    match text.split_once(':').filter(|(topic, _)| !topic.contains('=')) {
         Some((topic, rest)) => {
             crate::plan::parse_topic_setting(rest).map(|(key, value)| ([topic, &key].join(":"), value))
         }
@@ -84,20 +83,19 @@ pub(in crate::cli) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLo
         .find(|option| option_name(*option) == name)
         .ok_or_else(|| format!("unknown repair \"{name}\"; use salvage, set-aside, cut-here, like-kafka or leave"))?;
     // The name may stand for a list of partitions in the state dir. The command expands it later.
-    if names::parse_name(partition).is_some() {
+    if names::parse_list_name(partition).is_some() {
         return Ok((TopicPartition::new(partition, 0), repair));
     }
     Ok((parse_partition(partition)?, repair))
 }
 
 /// Parses a duration with units into seconds, rounded up.
-pub(in crate::cli) fn parse_duration(text: &str) -> Result<u64, String> {
+pub(in crate::cli) fn parse_duration_s(text: &str) -> Result<u64, String> {
     Ok(parse_duration_ms(text)?.unsigned_abs().div_ceil(1000))
 }
 
-/// Parses a number of seconds, or a duration with units.
-pub(in crate::cli) fn parse_seconds(text: &str) -> Result<u64, String> {
-    text.trim().parse().or_else(|_| parse_duration(text))
+pub(in crate::cli) fn parse_seconds_or_duration(text: &str) -> Result<u64, String> {
+    text.trim().parse().or_else(|_| parse_duration_s(text))
 }
 
 /// Parses a whole percentage from 1 to 100, with or without the percent sign.
@@ -121,11 +119,11 @@ mod tests {
 
     #[test]
     fn a_duration_has_a_unit() {
-        assert_eq!(parse_duration("30d"), Ok(2_592_000));
-        assert_eq!(parse_duration("0s"), Ok(0));
-        assert_eq!(parse_duration("1500ms"), Ok(2));
+        assert_eq!(parse_duration_s("30d"), Ok(2_592_000));
+        assert_eq!(parse_duration_s("0s"), Ok(0));
+        assert_eq!(parse_duration_s("1500ms"), Ok(2));
         for text in ["", "30", "d", "-1h", "99999999999999999999d"] {
-            assert!(parse_duration(text).is_err(), "{text}");
+            assert!(parse_duration_s(text).is_err(), "{text}");
         }
     }
 

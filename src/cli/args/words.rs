@@ -21,20 +21,19 @@ use clap::{Arg, ArgAction, Command};
 
 use super::GlobalArgs;
 use crate::disk::VolumeSpace;
-use crate::format::argument::{parse_percent, share_of};
+use crate::format::argument::{basis_points_of, parse_percent};
 use crate::host::names::{log_dir_mounted_at, log_dirs_named, only_log_dir};
 use crate::ops::Context;
 use crate::settings::{SettingFlags, parse_rate};
 use crate::terms::shell::{self, has_name_form};
 
-/// The options whose own parser splits a comma-separated list.
-const SELF_SPLITTING: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
+/// The options that take a comma-separated list which clap does not split.
+const UNSPLIT_LISTS: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
 
 /// The arguments that name a log dir, as the command and the argument's id.
 const LOG_DIR_ARGUMENTS: [(&str, &str); 5] =
     [("cordon", "dir"), ("evacuate", "source"), ("evacuate", "to"), ("move", "to"), ("preflight", "failed")];
 
-/// A word of the command line.
 #[derive(Default)]
 struct ArgumentWord<'a> {
     /// The `--name=` before an attached value, or nothing.
@@ -42,7 +41,6 @@ struct ArgumentWord<'a> {
     text: OsString,
     /// The name of the last command before it.
     command: &'a str,
-    /// The argument that this word is a value of.
     value_of: Option<&'a Arg>,
     /// The number of commands before it, with the program as the first.
     depth: usize,
@@ -55,8 +53,12 @@ impl ArgumentWord<'_> {
 
     fn is_list(&self) -> bool {
         self.value_of.is_some_and(|arg| {
-            arg.get_value_delimiter() == Some(',') || arg.get_long().is_some_and(|long| SELF_SPLITTING.contains(&long))
+            arg.get_value_delimiter() == Some(',') || arg.get_long().is_some_and(|long| UNSPLIT_LISTS.contains(&long))
         })
+    }
+
+    fn is_unfinished_list(&self) -> bool {
+        self.is_list() && self.text.as_bytes().ends_with(b",")
     }
 }
 
@@ -68,7 +70,7 @@ fn list_items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
 
 /// Returns the rewritten `words`, whose first is the program's name.
 pub(in crate::cli) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
-    let mut words = classify(root, words);
+    let mut words = classify_words(root, words);
     for word in words.iter_mut().filter(|word| word.is_list()) {
         let list = list_items(&word.text).collect::<Vec<_>>().join(OsStr::new(","));
         // clap reports a list without items.
@@ -76,83 +78,77 @@ pub(in crate::cli) fn normalize(root: &Command, words: Vec<OsString>) -> Result<
             word.text = list;
         }
     }
-    words.iter_mut().for_each(ungroup_digits);
+    words.iter_mut().for_each(remove_thousands_commas);
     expand_log_dirs(&mut words)?;
     add_only_log_dir(root, &mut words);
     resolve_percentage(&mut words)?;
     check_single_values(&words)?;
-    let words = with_dashed_values_escaped(words);
+    Ok(to_clap_words(&with_dashed_values_escaped(words)))
+}
+
+/// Returns the words as text. A word that becomes several values repeats its option, unless that takes many values.
+fn to_clap_words(words: &[ArgumentWord<'_>]) -> Vec<OsString> {
     let mut normalized = Vec::new();
     for (at, word) in words.iter().enumerate() {
         let texts = match word.text.to_str() {
-            Some(list) if word.is_value_of("set") => settings(list),
+            Some(list) if word.is_value_of("set") => split_settings(list),
             _ => vec![word.text.clone()],
         };
         let earlier = words.get(..at).unwrap_or_default();
-        let mut texts = with_earlier_values(word, earlier, texts).into_iter();
-        let mut push = |prefix: &OsStr, text: OsString| {
-            let mut whole = prefix.to_owned();
+        let long = word.value_of.and_then(Arg::get_long).unwrap_or_default();
+        let takes_more = word.prefix.is_empty() && word.value_of.is_some_and(takes_many);
+        let later_prefix = OsString::from(if takes_more { String::new() } else { format!("--{long}=") });
+        for (index, text) in with_earlier_values(word, earlier, texts).into_iter().enumerate() {
+            let mut whole = if index == 0 { word.prefix.clone() } else { later_prefix.clone() };
             whole.push(text);
             normalized.push(whole);
-        };
-        if let Some(first) = texts.next() {
-            push(&word.prefix, first);
-        }
-        let long = word.value_of.and_then(Arg::get_long).unwrap_or_default();
-        let is_bare = word.prefix.is_empty() && word.value_of.is_some_and(takes_many);
-        let prefix = if is_bare { String::new() } else { format!("--{long}=") };
-        for text in texts {
-            push(OsStr::new(&prefix), text);
         }
     }
-    Ok(normalized)
+    normalized
 }
 
-/// Returns the first value of the option `--long`.
-pub(in crate::cli) fn first_value(root: &Command, words: &[OsString], long: &str) -> Option<String> {
-    let word = classify(root, words.to_vec()).into_iter().find(|word| word.is_value_of(long))?;
+pub(in crate::cli) fn first_option_value(root: &Command, words: &[OsString], long: &str) -> Option<String> {
+    let word = classify_words(root, words.to_vec()).into_iter().find(|word| word.is_value_of(long))?;
     word.text.into_string().ok()
 }
 
 /// Finds the argument that each word is a value of, by following clap's grammar in `root`. It joins what the shell has
 /// split: a list after a comma (`a, b`), and a number and its unit (`1.5 GiB`).
-fn classify(root: &Command, words: Vec<OsString>) -> Vec<ArgumentWord<'_>> {
+fn classify_words(root: &Command, words: Vec<OsString>) -> Vec<ArgumentWord<'_>> {
     let mut commands = vec![root];
     let mut classified: Vec<ArgumentWord<'_>> = Vec::new();
     // The option that the next word is a value of.
-    let mut open: Option<&Arg> = None;
-    let mut is_escaped = false;
+    let mut open_option: Option<&Arg> = None;
+    let mut is_after_double_dash = false;
     for text in words {
         let command = commands.last().copied().unwrap_or(root);
         let depth = commands.len();
         let mut word = ArgumentWord { text, command: command.get_name(), depth, ..ArgumentWord::default() };
         let bytes = word.text.as_bytes();
-        is_escaped |= bytes == b"--";
-        if is_escaped || classified.is_empty() {
+        is_after_double_dash |= bytes == b"--";
+        if is_after_double_dash || classified.is_empty() {
             classified.push(word);
             continue;
         }
         let subcommand = command.find_subcommand(&word.text);
-        let takes_value = open.is_some() || command.get_positionals().next().is_some();
-        if is_dashed(&word.text) && !(takes_value && is_name(&word.text, open)) {
-            let end = bytes.iter().position(|byte| *byte == b'=');
-            let (name, value) = bytes.split_at(end.map_or(bytes.len(), |at| at + 1));
-            open = option(&commands, name.strip_suffix(b"=").unwrap_or(name));
-            if end.is_some() && open.is_some() {
-                let name = OsStr::from_bytes(name);
-                let value = OsStr::from_bytes(value);
-                (word.prefix, word.text) = (name.to_owned(), value.to_owned());
-                word.value_of = open.take();
+        let takes_value = open_option.is_some() || command.get_positionals().next().is_some();
+        if is_dashed(&word.text) && !(takes_value && is_dashed_name(&word.text, open_option)) {
+            let equals_sign = bytes.iter().position(|byte| *byte == b'=');
+            let (name, value) = bytes.split_at(equals_sign.map_or(bytes.len(), |at| at + 1));
+            open_option = option_with_value(&commands, name.strip_suffix(b"=").unwrap_or(name));
+            if equals_sign.is_some() && open_option.is_some() {
+                word.prefix = OsStr::from_bytes(name).into();
+                word.text = OsStr::from_bytes(value).into();
+                word.value_of = open_option.take();
             }
-        } else if let Some(list) = classified.last_mut().filter(|last| {
-            subcommand.is_none() && last.is_list() && last.text.as_bytes().ends_with(b",")
-                || is_unit_of(last, &word.text)
-        }) {
-            list.text.push(word.text);
+        } else if let Some(previous) = classified.last_mut()
+            && (is_unit_of(previous, &word.text) || subcommand.is_none() && previous.is_unfinished_list())
+        {
+            previous.text.push(word.text);
             continue;
-        } else if let Some(arg) = open {
-            word.value_of = open;
-            open = takes_many(arg).then_some(arg);
+        } else if let Some(arg) = open_option {
+            word.value_of = open_option;
+            open_option = takes_many(arg).then_some(arg);
         } else if let Some(subcommand) = subcommand {
             commands.push(subcommand);
         } else {
@@ -167,25 +163,27 @@ fn is_dashed(text: &OsStr) -> bool {
     text.len() > 1 && text.as_bytes().starts_with(b"-")
 }
 
-/// Checks whether a word that starts with a dash is a name, such as the partition `-x-0`, and not an option. `open` is
-/// the option that waits for a value.
-fn is_name(text: &OsStr, open: Option<&Arg>) -> bool {
+/// Checks whether a word that starts with a dash is a name, such as the partition `-x-0`, and not an option.
+/// `open_option` is the option that waits for a value.
+fn is_dashed_name(text: &OsStr, open_option: Option<&Arg>) -> bool {
     let text = text.to_string_lossy();
-    let is_cluster = open.and_then(Arg::get_long) == Some("cluster") && !text.starts_with("--");
-    is_cluster && text.contains('=') || text.split(['=', ',']).next().is_some_and(has_name_form)
+    let follows_cluster = open_option.and_then(Arg::get_long) == Some("cluster");
+    let is_cluster_value = follows_cluster && !text.starts_with("--") && text.contains('=');
+    is_cluster_value || text.split(['=', ',']).next().is_some_and(has_name_form)
 }
 
 /// Keeps clap from reading a value as an option: it joins the value to its option, or moves it after a `--`.
 fn with_dashed_values_escaped(words: Vec<ArgumentWord<'_>>) -> Vec<ArgumentWord<'_>> {
-    let is_bare = |word: &ArgumentWord<'_>| word.prefix.is_empty() && word.value_of.is_some();
-    let dashed = words.iter().filter(|word| is_bare(word) && is_dashed(&word.text));
-    let dashed: Vec<&Arg> = dashed.filter_map(|word| word.value_of).collect();
+    let is_separate_value = |word: &ArgumentWord<'_>| word.prefix.is_empty() && word.value_of.is_some();
+    let dashed_args = words.iter().filter(|word| is_separate_value(word) && is_dashed(&word.text));
+    let dashed_args: Vec<&Arg> = dashed_args.filter_map(|word| word.value_of).collect();
     let mut escaped = Vec::<ArgumentWord<'_>>::new();
     let mut positionals = Vec::new();
     for mut word in words {
-        match word.value_of.filter(|arg| is_bare(&word) && dashed.contains(arg)) {
+        match word.value_of.filter(|arg| is_separate_value(&word) && dashed_args.contains(arg)) {
             Some(arg) if arg.is_positional() => positionals.push(word),
             Some(arg) => {
+                // The word `--name` is dropped, because it becomes the prefix of each of its values.
                 escaped.pop_if(|option| option.value_of.is_none());
                 word.prefix = format!("--{}=", arg.get_long().unwrap_or_default()).into();
                 escaped.push(word);
@@ -194,16 +192,16 @@ fn with_dashed_values_escaped(words: Vec<ArgumentWord<'_>>) -> Vec<ArgumentWord<
         }
     }
     if !positionals.is_empty() {
-        let end = escaped.iter().position(|word| word.prefix.is_empty() && word.text == "--");
-        let after = end.map_or_default(|end| escaped.split_off(end));
+        let double_dash = escaped.iter().position(|word| word.prefix.is_empty() && word.text == "--");
+        let after_double_dash = double_dash.map_or_default(|double_dash| escaped.split_off(double_dash));
         escaped.push(ArgumentWord { text: "--".into(), ..ArgumentWord::default() });
-        escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
+        escaped.extend(positionals.into_iter().chain(after_double_dash.into_iter().skip(1)));
     }
     escaped
 }
 
-/// Returns the option `--name` if it takes a value.
-fn option<'a>(commands: &[&'a Command], word: &[u8]) -> Option<&'a Arg> {
+/// Returns the option that `word` names, if it takes a value. The innermost of `commands` is searched first.
+fn option_with_value<'a>(commands: &[&'a Command], word: &[u8]) -> Option<&'a Arg> {
     let name = std::str::from_utf8(word.strip_prefix(b"--")?).ok()?;
     let mut args = commands.iter().rev().flat_map(|&command| command.get_arguments());
     let arg =
@@ -216,7 +214,7 @@ fn takes_many(arg: &Arg) -> bool {
 }
 
 /// Splits `a=1,b=[x,y]` into settings. An item without `=` continues a list value.
-fn settings(list: &str) -> Vec<OsString> {
+fn split_settings(list: &str) -> Vec<OsString> {
     // Some values are JSON, whose commas and brackets are their own.
     if list.contains(['{', '"']) {
         return vec![list.into()];
@@ -238,21 +236,19 @@ fn with_earlier_values(word: &ArgumentWord<'_>, earlier: &[ArgumentWord<'_>], te
     let Some(arg) = word.value_of.filter(is_repeatable) else {
         return texts;
     };
-    let earlier = earlier.iter().rev();
-    let mut earlier = earlier.filter(|other| other.value_of.is_some_and(|of| of.get_id() == arg.get_id())).peekable();
-    if earlier.peek().is_none_or(|last| last.depth == word.depth) {
+    let is_same_option = |other: &&ArgumentWord<'_>| other.value_of.map(Arg::get_id) == Some(arg.get_id());
+    let earlier: Vec<&ArgumentWord<'_>> = earlier.iter().filter(is_same_option).collect();
+    if earlier.last().is_none_or(|last| last.depth == word.depth) {
         return texts;
     }
-    let mut earlier: Vec<&OsString> = earlier.map(|word| &word.text).collect();
-    earlier.reverse();
     let mut values: Vec<OsString> = Vec::new();
-    for text in earlier.into_iter().chain(&texts) {
+    for text in earlier.into_iter().map(|other| &other.text).chain(&texts) {
         let parts: Vec<&OsStr> = match arg.get_value_delimiter() {
             Some(_) => list_items(text).collect(),
             None => vec![text.as_os_str()],
         };
         for part in parts {
-            if !values.iter().any(|known| known == part) {
+            if !values.iter().any(|value| value == part) {
                 values.push(part.to_owned());
             }
         }
@@ -263,12 +259,12 @@ fn with_earlier_values(word: &ArgumentWord<'_>, earlier: &[ArgumentWord<'_>], te
 /// Refuses a global option with one value before the command and another after it. clap would drop the first.
 fn check_single_values(words: &[ArgumentWord<'_>]) -> Result<(), clap::Error> {
     let is_single = |arg: &&Arg| arg.is_global_set() && matches!(arg.get_action(), ArgAction::Set);
-    let mut first = BTreeMap::new();
+    let mut first_values = BTreeMap::new();
     for word in words {
         let Some(long) = word.value_of.filter(is_single).and_then(Arg::get_long) else {
             continue;
         };
-        let earlier = *first.entry(long).or_insert(word);
+        let earlier = *first_values.entry(long).or_insert(word);
         if earlier.depth != word.depth && earlier.text != word.text {
             let message = format!("'--{long}' has one value before the command and another after it; keep one\n");
             return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
@@ -303,8 +299,7 @@ fn add_only_log_dir<'a>(root: &'a Command, words: &mut Vec<ArgumentWord<'a>>) {
 
 /// Replaces the percentage of `--free` with bytes of the volume of `--on`.
 fn resolve_percentage(words: &mut [ArgumentWord<'_>]) -> Result<(), clap::Error> {
-    let on = words.iter().find(|word| word.is_value_of("on"));
-    let Some(on) = on.map(|word| word.text.clone()) else {
+    let Some(log_dir) = words.iter().find(|word| word.is_value_of("on")).map(|word| word.text.clone()) else {
         return Ok(());
     };
     for word in words.iter_mut().filter(|word| word.is_value_of("free")) {
@@ -316,11 +311,11 @@ fn resolve_percentage(words: &mut [ArgumentWord<'_>]) -> Result<(), clap::Error>
             clap::Error::raw(ErrorKind::ValueValidation, message)
         };
         let hundredths = parse_percent(text).map_err(invalid)?;
-        let space = VolumeSpace::of(Path::new(&on)).map_err(|error| {
+        let space = VolumeSpace::of(Path::new(&log_dir)).map_err(|error| {
             let cause = error.to_string();
             invalid(format!("the size of the volume of --on is unknown: {}", cause.escape_debug()))
         })?;
-        word.text = share_of(space.total, hundredths).to_string().into();
+        word.text = basis_points_of(space.total, hundredths).to_string().into();
     }
     Ok(())
 }
@@ -330,10 +325,8 @@ fn has_value_name(word: &ArgumentWord<'_>, names: &[&str]) -> bool {
     name.is_some_and(|name| names.contains(&name.as_str()))
 }
 
-/// Removes the commas between the thousands of a whole number.
-fn ungroup_digits(word: &mut ArgumentWord<'_>) {
-    let is_number = has_value_name(word, &["N", "OFFSET", "EPOCH", "OFFSET=commit|abort"]);
-    if !is_number {
+fn remove_thousands_commas(word: &mut ArgumentWord<'_>) {
+    if !has_value_name(word, &["N", "OFFSET", "EPOCH", "OFFSET=commit|abort"]) {
         return;
     }
     let Some(text) = word.text.to_str() else {
@@ -402,9 +395,11 @@ fn log_dir_of_volume(global: &GlobalArgs, command: &str, name: &Path) -> Result<
     Ok(log_dir_named(global, command, name)?.or_else(mounted).unwrap_or_else(|| name.to_owned()))
 }
 
+/// Returns the log dir that the short `name`, such as `data1`, stands for. It fails if several have that name.
 fn log_dir_named(global: &GlobalArgs, command: &str, name: &Path) -> Result<Option<PathBuf>, clap::Error> {
     // A path that exists keeps its meaning, but a running broker knows its log dirs only by their full paths.
-    if name.is_absolute() || name.as_os_str().is_empty() || name.exists() && !matches!(command, "move" | "cordon") {
+    let is_for_running_broker = matches!(command, "move" | "cordon");
+    if name.is_absolute() || name.as_os_str().is_empty() || name.exists() && !is_for_running_broker {
         return Ok(None);
     }
     // The command reports invalid settings.

@@ -13,7 +13,7 @@ use crate::cli::args::value::parse_whole_percent;
 use crate::cli::output;
 use crate::cli::plan_run::PlanRun;
 use crate::cli::report::balance::{end_without_moves, write_balance};
-use crate::cli::report::{JsonReport, Summary};
+use crate::cli::report::{JsonReport, RunSummary};
 use crate::host::HostBrokerState;
 use crate::ops::admin::apply_balance;
 use crate::ops::admin::move_checks::inspect_local_broker;
@@ -82,9 +82,9 @@ fn parse_throttle(text: &str) -> Result<u64, String> {
     if i64::try_from(rate).is_ok() { Ok(rate) } else { Err("the rate is too large".to_owned()) }
 }
 
-/// How long the guard of a throttle waits for a broker that is down, and the time between its attempts.
+/// How long `--as-guard` tries to remove the throttle from a broker that is down.
 const GUARD_TIMEOUT: Duration = Duration::from_mins(15);
-const GUARD_PAUSE: Duration = Duration::from_secs(5);
+const GUARD_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.remove_throttle {
@@ -103,16 +103,17 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
         let request = Request::Balance { tolerance: args.tolerance };
         return PlanRun::new(context, request, &args.answers, args.json, out).run();
     }
-    let live = BlockingClient::new(context)?;
-    let broker = live.broker(args.broker)?;
+    let cluster = BlockingClient::new(context)?;
+    let broker = cluster.target_broker(args.broker)?;
     let tolerance = args.tolerance;
     let request = AdminRequest::Balance { broker, tolerance };
     let mut arguments = request.arguments();
     arguments.extend(limits.at_once.iter().flat_map(|count| shell::option("--at-once", count)));
     arguments.extend(limits.throttle.iter().flat_map(|rate| shell::option("--throttle", rate)));
+    // Warn of each throttle that an earlier balance from this host has not removed.
     apply_balance::reminders(context).into_iter().for_each(output::warn);
-    let mut run = AdminRun::new(context, &live, arguments, &args.answers, args.json, out);
-    run.retried = Some(&request);
+    let mut run = AdminRun::new(context, &cluster, arguments, &args.answers, args.json, out);
+    run.request_to_replan = Some(&request);
     let has_limits = |act: &AdminAction| {
         matches!(act, AdminAction::Balance(balance)
             if limits.at_once.is_none_or(|count| balance.at_once() == usize::from(count))
@@ -121,10 +122,11 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     let is_requested = |plan: &AdminPlan| {
         request.is_met_by(plan) && plan.single_change().is_some_and(|change| has_limits(&change.act))
     };
+    // `--yes HASH` applies a stored plan, but only one that matches these arguments.
     if let Some(exit) = run.apply_stored(AdminFolder::Changes, is_requested)? {
         return Ok(exit);
     }
-    let (report, plan) = live.run(survey_and_plan_balance(&live.client, broker, tolerance, limits))?;
+    let (report, plan) = cluster.block_on(survey_and_plan_balance(&cluster.client, broker, tolerance, limits))?;
     write_balance(run.out, &report, args.json)?;
     let Some(plan) = plan else {
         return Ok(end_without_moves(run.out, &report, args.json)?);
@@ -132,7 +134,7 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     if !args.json {
         writeln!(run.out)?;
     }
-    run.show(&plan.into())
+    run.show_or_apply(&plan.into())
 }
 
 /// Removes the throttle that a balance has left. With `--as-guard`, this process is the *guard* that a throttled
@@ -142,27 +144,24 @@ fn remove_throttle(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -
         // An error ends the input as well.
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
     }
-    let attempt = || {
-        let live = BlockingClient::new(context)?;
-        let broker = live.broker(args.broker)?;
-        live.run(apply_balance::remove_saved(context, &live.client, broker))
+    let try_remove = || {
+        let cluster = BlockingClient::new(context)?;
+        let broker = cluster.target_broker(args.broker)?;
+        cluster.block_on(apply_balance::remove_saved_throttle(context, &cluster.client, broker))
     };
-    let begin = Instant::now();
-    let mut removed = attempt();
-    while removed.is_err()
-        && args.as_guard
-        && begin.elapsed() < GUARD_TIMEOUT
-        && !apply_balance::reminders(context).is_empty()
-    {
-        std::thread::sleep(GUARD_PAUSE);
-        removed = attempt();
+    let started = Instant::now();
+    let is_throttle_saved = || !apply_balance::reminders(context).is_empty();
+    let may_retry = || args.as_guard && started.elapsed() < GUARD_TIMEOUT && is_throttle_saved();
+    let mut removed = try_remove();
+    while removed.is_err() && may_retry() {
+        std::thread::sleep(GUARD_RETRY_INTERVAL);
+        removed = try_remove();
     }
-    let none = || "no balance from this host has left a throttle on this broker".to_owned();
-    let text = sentence(&removed?.unwrap_or_else(none));
+    let text = removed?.unwrap_or_else(|| "no balance from this host has left a throttle on this broker".to_owned());
     if args.json {
-        JsonReport::new(out).end(&Summary::empty())?;
+        JsonReport::new(out).end_without_plan(&RunSummary::empty())?;
     } else {
-        output::paragraph(out, 0, text)?;
+        output::paragraph(out, 0, sentence(&text))?;
     }
     Ok(Exit::Ok)
 }

@@ -1,12 +1,14 @@
 //! `cleanup`: frees disk space, starting with the safest deletions.
 //!
-//! A bare `cleanup` lists what each kind of cleanup would free. For a volume that a running broker serves,
-//! `cleanup --free` lists the remedies that free it.
+//! `PlanRun` makes and applies the plan, and calls the `report_*` functions here. A bare `cleanup` lists what each kind
+//! of cleanup would free. While a broker is running on the volume, `--free` lists the remedies that need no stop.
 //!
-//! A *remedy* is one way to free space, and it is *marked* if the plan includes it. The *offer* sums up the plan: its
-//! deletions, what it keeps, its warnings and what the next startup needs. `Class` is the risk: A loses no data, B
-//! deletes only what Kafka would delete, and C loses valid records. `PlanRun` makes and applies the plan, and calls the
-//! `report_*` functions here.
+//! A *remedy* is one way to free space, and it is *marked* if the plan includes it. `Class` is its risk: A loses no
+//! data, B deletes only what Kafka would delete, and C loses valid records. A goal `has_list` if it selects from a
+//! table of remedies, as `--free` and `--select` do.
+//!
+//! If the output has too many lines, `Foldable` parts are left out, those with the highest number (*rank*)
+//! first. Hidden `Item`s are counted in a line such as `... 7 more`, and hidden `Detail`s are not.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -17,19 +19,19 @@ use serde::Serialize;
 
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_topic, parse_topic_or_partition};
-use crate::cli::incomplete::{stopped_broker, try_plan, when_running, write_command};
+use crate::cli::incomplete::{inspect_stopped_broker, make_trial_plan, with_hint_if_running, write_choice_command};
 use crate::cli::output::{self, Align, Foldable, Style, Table, paragraph};
-use crate::cli::plan_run::{CleanupReports, PlanRun};
-use crate::cli::report::{JsonReport, Report as _, TextReport, path};
+use crate::cli::plan_run::{CleanupHooks, PlanRun};
+use crate::cli::report::{JsonReport, Report as _, TextReport, lossy_path};
 use crate::disk::VolumeSpace;
 use crate::engine::CleanupDraft;
 use crate::host::{Host, HostAccess, names};
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::ops::cleanup::{
-    CleanupInspection, depends_on_given_time, dirs_of_volume, is_served, remedies_for, remedy_command, served_remedies,
-    space_needs, still_missing,
+    CleanupInspection, depends_on_given_time, dirs_of_volume, is_served, proposed_remedies, remedies_for_request,
+    remedy_command, space_needs, still_missing_warning,
 };
-use crate::ops::deleted::ends_deleted_topic;
+use crate::ops::deleted::endangers_deleted_topic;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::{Observer, Unobserved};
@@ -41,12 +43,12 @@ use crate::plan::cleanup::{
 };
 use crate::plan::loss::LossEvidence;
 use crate::plan::retention::WhatIf;
-use crate::plan::volumes::Fit;
+use crate::plan::volumes::TimeLimitFit;
 use crate::plan::{Class, GroupBelow, RecoveryPlan};
 use crate::present::cleanup::list::{self, CleanupList};
 use crate::present::cleanup::offer::{FreeOffer, STARTUP_READ_RATE};
 use crate::present::cleanup::summary::{DeletionGroup, deletion_groups, empty_headline, headline, record_class};
-use crate::present::cleanup::{self, shared_cost_text, short_dir};
+use crate::present::cleanup::{self, kept_history_text, short_dir};
 use crate::present::confirm::class_label;
 use crate::present::offline::request::Request;
 use crate::present::text::{bytes, capitalized, finding_sentence, plural, sentence};
@@ -110,13 +112,13 @@ pub(crate) struct CleanupArgs {
     #[arg(
         long,
         value_name = "SIZE:DIR",
-        value_parser = parse_goal,
+        value_parser = parse_volume_goal,
         requires = "free",
         conflicts_with_all = ["select", "beside_broker", "leftovers", "past_retention", "strays"]
     )]
     and_free: Vec<VolumeGoal>,
     /// With --free, use these ways too before any valid record: backups, compaction, moves, replicas
-    #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_kind, requires = "free")]
+    #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_also, requires = "free")]
     also: Vec<Also>,
     /// With --free, delete no valid record, even if that frees less
     #[arg(long, requires = "free")]
@@ -146,11 +148,12 @@ pub(crate) struct CleanupArgs {
 
 impl CleanupArgs {
     fn request(&self, context: &Context) -> Result<CleanupRequest, OpError> {
-        let copies = match self.quarantine {
-            Some(QuarantineSetting::None) => BackupChoice::None,
+        let backup = match self.quarantine {
+            Some(QuarantineSetting::Disabled) => BackupChoice::None,
             Some(QuarantineSetting::Dir(_)) | None => BackupChoice::Kept,
         };
         let goal = match (self.past_retention.clone(), self.what_if, self.free) {
+            // The rows of `--select` are passed by name in `choices.rows`, so this goal has none of its own.
             (_, _, None) if !self.select.is_empty() => CleanupGoal::Marked(Vec::new()),
             (Some(names), Some(limits), _) => CleanupGoal::Shorten { names, limits },
             (Some(names), None, _) => CleanupGoal::PastRetention(names),
@@ -158,6 +161,7 @@ impl CleanupArgs {
             (None, _, None) if self.strays => CleanupGoal::Strays,
             (None, _, None) => CleanupGoal::Leftovers,
         };
+        // `true` lets a protected topic be shortened, and `false` keeps a topic's valid records.
         let added = self.also_topic.iter().map(|topic| (topic.clone(), true));
         let left_out = self.except_topic.iter().map(|topic| (topic.clone(), false));
         let choices = Choices {
@@ -168,17 +172,17 @@ impl CleanupArgs {
             topic: self.from_topic.clone(),
             volumes: self.and_free.clone(),
         };
-        Ok(CleanupRequest { goal, on: self.on.clone(), copies, choices, beside_broker: self.beside_broker })
+        Ok(CleanupRequest { goal, volume_dir: self.on.clone(), backup, choices, beside_broker: self.beside_broker })
     }
 
-    /// Returns the rows of `--select`, with one move for each partition of a saved list.
+    /// Returns the rows of `--select`, with one move for each partition if a row names a list in the state dir.
     fn selected_rows(&self, context: &Context) -> Result<Vec<RowName>, OpError> {
         let mut rows = Vec::new();
         for row in &self.select {
             if let RowName::Move(name) = row
-                && let Some(hash) = names::parse_name(name)
+                && let Some(hash) = names::parse_list_name(name)
             {
-                let list = names::load(context, hash)?;
+                let list = names::load_list(context, hash)?;
                 rows.extend(list.iter().map(|partition| RowName::Move(partition.to_string())));
             } else {
                 rows.push(row.clone());
@@ -188,14 +192,14 @@ impl CleanupArgs {
     }
 }
 
-fn parse_goal(text: &str) -> Result<VolumeGoal, String> {
+fn parse_volume_goal(text: &str) -> Result<VolumeGoal, String> {
     let (amount, dir) = text.split_once(':').ok_or("expected SIZE:DIR or SIZE,TOPIC:DIR, such as 20GiB:/data2")?;
     let (size, topic) = amount.split_once(',').map_or((amount, None), |(size, topic)| (size, Some(topic)));
     let topic = topic.map(parse_topic).transpose()?;
     Ok(VolumeGoal { dir: dir.into(), bytes: parse_size(size)?, topic })
 }
 
-fn parse_kind(text: &str) -> Result<Also, String> {
+fn parse_also(text: &str) -> Result<Also, String> {
     let found = Also::ALL.into_iter().find(|kind| kind.name() == text);
     found.ok_or_else(|| "expected backups, compaction, moves or replicas".to_owned())
 }
@@ -204,15 +208,15 @@ fn parse_kind(text: &str) -> Result<Also, String> {
 const MAX_NAMES: usize = 4;
 
 /// How many of a running broker's remedies of one kind are listed without `--verbose`.
-const MAX_SERVED_REMEDIES: usize = 2;
+const MAX_REMEDIES_PER_KIND: usize = 2;
 
 pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let request = Request::Cleanup(args.request(context)?);
     let mut run = PlanRun::new(context, request, &args.answers, args.json, out);
-    run.cleanup = Some(CleanupReports {
-        before_planning: report_served_remedies,
+    run.cleanup_hooks = Some(CleanupHooks {
+        before_planning: report_running_broker_remedies,
         on_draft: report_draft,
-        after_apply: report_afterwards,
+        after_apply: report_after_apply,
     });
     run.run()
 }
@@ -221,87 +225,88 @@ pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut d
 fn report_draft(
     run: &mut PlanRun<'_>,
     host: &Host,
-    cleanup: &CleanupInspection,
-    made: &CleanupDraft,
+    inspection: &CleanupInspection,
+    draft: &CleanupDraft,
 ) -> Result<(), OpError> {
     let Request::Cleanup(request) = run.request.clone() else {
         return Ok(());
     };
     // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
-    if cleanup.selection.is_empty() && cleanup.has_unknown_retention {
+    if inspection.selection.is_empty() && inspection.has_unknown_retention {
+        // The run then exits with 3 instead of 0.
         run.unfixed_problems = 1;
     }
     if run.hides_plan() {
         return Ok(());
     }
-    write_offer(run, host, &request, cleanup, made)?;
-    // A plan for the time of `--now` cannot be applied. Any other gets the step that loses less, if there is one.
-    if depends_on_given_time(run.context, made) {
-        run.note(&output::lines(["", "This is a preview for the time of --now. Remove --now to apply a cleanup."]))?;
-    } else if run.live_step.is_none() {
-        let better = Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss(&request, cleanup);
-        run.better_step = better.map(|proposal| proposal.shown);
+    write_offer(run, host, &request, inspection, draft)?;
+    if depends_on_given_time(run.context, draft) {
+        run.print_note(&output::join_lines([
+            "",
+            "This is a preview for the time of --now. Remove --now to apply a cleanup.",
+        ]))?;
+    } else if run.running_broker_step.is_none() {
+        // A step that loses less than this plan, if there is one, is suggested instead of the apply.
+        // `None` means that there is no earlier scan to reuse.
+        let better = Advisor::new(run.context, host, None, &mut Unobserved).propose_less_loss(&request, inspection);
+        run.better_step = better.map(|proposal| proposal.next_step);
     }
     Ok(())
 }
 
-/// Prints the remedies that need no stop, if the request is for an amount on a volume that the broker serves.
-fn report_served_remedies(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
-    let Some(remedies) = remedies_for(run.context, host, &run.request) else {
+/// Prints the remedies that need no stop, if `--free` names a volume that a running broker uses.
+fn report_running_broker_remedies(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
+    let Some(remedies) = remedies_for_request(run.context, host, &run.request) else {
         return Ok(());
     };
-    let write = if run.json { write_served_json } else { write_served_text };
+    let write = if run.json { write_running_broker_json } else { write_running_broker_text };
     write(run.out, run.context, &remedies)?;
-    run.live_step = Some(Advisor::new(run.context, host, None, &mut Unobserved).after_list(&remedies).shown);
+    run.running_broker_step =
+        Some(Advisor::new(run.context, host, None, &mut Unobserved).propose_after_list(&remedies).next_step);
     Ok(())
 }
 
-/// Prints a drafted cleanup as text or JSON lines: its deletions, the other remedies, and a warning for each volume
-/// that would still be too full for a startup.
+/// Prints the *offer*, which sums up a drafted cleanup: its deletions, the other remedies, what it keeps, its warnings
+/// and what the next startup needs. Each volume that would still be too full for a startup gets a warning.
 fn write_offer(
     run: &mut PlanRun<'_>,
     host: &Host,
     request: &CleanupRequest,
-    cleanup: &CleanupInspection,
-    made: &CleanupDraft,
+    inspection: &CleanupInspection,
+    draft: &CleanupDraft,
 ) -> Result<(), OpError> {
-    let first = cleanup.dirs().first().map(PathBuf::as_path);
-    let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
-    let mut offer = cleanup.offer(run.context, host, made, dir);
-    cleanup.add_manual_remedies(run.context, host, &mut offer);
-    offer.notes.extend(shared_cost_text(&cleanup.list(), offer.deletions.iter()));
-    let mut shortfall = cleanup.shortfall_text();
-    offer.notes.extend(shortfall.take_if(|_| run.json || !cleanup.selection.is_empty()));
+    let first_dir = inspection.dirs().first().map(PathBuf::as_path);
+    let dir = request.volume_dir.as_deref().or(first_dir).unwrap_or(Path::new(""));
+    let mut offer = inspection.offer(run.context, host, draft, dir);
+    inspection.add_manual_remedies(run.context, host, &mut offer);
+    offer.warnings.extend(kept_history_text(&inspection.list(), offer.deletions.iter()));
+    // A shortfall is a warning, except in the text of an empty plan, where it is the headline.
+    let mut shortfall = inspection.shortfall_text();
+    if run.json || !inspection.selection.is_empty() {
+        offer.warnings.extend(shortfall.take());
+    }
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
-    let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
-        let finding = still_missing("After this cleanup", (need, missing), &program, offer.target > 0)?;
+    let too_full = inspection.missing_after(draft).filter_map(|(need, missing)| {
+        let finding = still_missing_warning("After this cleanup", (need, missing), &program, offer.target_bytes > 0)?;
         Some((need.dirs.first()?.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
-    // A cleanup for an amount lists all remedies. `offer.costless` has the ways that delete no data of Kafka.
-    let is_listed = request.goal.has_list();
-    if run.json && is_listed {
-        offer.costless.extend(cleanup.selection.remedies.iter().filter_map(file_finding));
-    } else if is_listed && cleanup.selection.deletes_records() {
-        // The rows that lose records can push a heap dump out of the list, so the largest one is named separately.
-        let remedies = cleanup.selection.remedies.iter();
-        let dumps = remedies.filter(|remedy| remedy.is_heap_dump() && !remedy.is_marked);
-        let largest = dumps.max_by_key(|dump| dump.freed);
-        offer.costless.extend(largest.and_then(file_finding));
+    if request.goal.has_list() {
+        offer.lossless_advice.extend(other_file_findings(inspection, run.json));
     }
-    let rows = Remedy::list(cleanup.selection.remedies.clone(), std::mem::take(&mut offer.deletions));
-    let list = CleanupList { remedies: &rows, candidates: Some(cleanup.list()), now: run.context.now };
+    let rows = Remedy::list_with_deletions(inspection.selection.remedies.clone(), std::mem::take(&mut offer.deletions));
+    let list = CleanupList { remedies: &rows, candidates: Some(inspection.list()), now: run.context.now };
     // The findings about the topics' settings are printed with the plan.
-    let findings = cleanup.findings.iter();
+    let findings = inspection.findings.iter();
     let findings = findings.filter(|(_, finding)| !host.topics().findings.contains(finding));
     if !run.json {
         let findings = findings.map(|(_, finding)| finding);
         let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, finding)| finding)).collect();
         let text = CleanupText {
-            least_risk: if ends_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
+            min_risk: if endangers_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
             goal: &request.goal,
-            why_empty: shortfall.as_deref(),
-            made,
+            empty_plan_headline: shortfall.as_deref(),
+            draft,
             offer: &offer,
             list,
             findings: &findings,
@@ -312,39 +317,30 @@ fn write_offer(
     for (dir, finding) in findings {
         json.finding(dir.as_deref(), None, finding)?;
     }
-    for stale in &made.leftovers {
-        if let StaleProof::Missing(why) = &stale.proof {
-            let text = format!("{} ({}) is kept: {why}", stale.dir_name, bytes(stale.allocated));
-            let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
-            json.finding(Some(&stale.log_dir), None, &finding)?;
-        }
-    }
-    for finding in &offer.costless {
-        json.finding(Some(&offer.dir), None, finding)?;
-    }
-    if is_listed {
-        write_list_json(&mut json, &list)?;
-    }
-    let commands = if is_listed { cleanup.single_commands(offer.target) } else { Vec::new() };
-    for remedy in &commands {
-        let line = RemedyCommandLine {
-            class: cleanup.command_class(remedy),
-            allocated: remedy.freed,
-            text: list::remedy_title(remedy),
-            command: list::single_command(remedy).unwrap_or_default(),
-        };
-        json.line_of("way", &line)?;
-    }
-    write_offer_json(&mut json, &offer)?;
+    write_offer_json(&mut json, inspection, draft, &offer, request.goal.has_list().then_some(&list))?;
     for (dir, finding) in &too_full {
         json.finding(Some(dir), None, finding)?;
     }
     Ok(())
 }
 
-/// Returns the finding that names a file. Only one of the broker's dumps comes with the command that deletes it.
+/// Returns the files that are not Kafka's and that the operator could delete by hand. JSON names all of them.
+fn other_file_findings(inspection: &CleanupInspection, json: bool) -> Vec<Finding> {
+    let remedies = inspection.selection.remedies.iter();
+    if json {
+        return remedies.filter_map(file_finding).collect();
+    }
+    if !inspection.selection.deletes_records() {
+        return Vec::new();
+    }
+    // The rows that lose records can push a heap dump out of the table, so the largest one is named separately.
+    let dumps = remedies.filter(|remedy| remedy.is_heap_dump() && !remedy.is_marked);
+    dumps.max_by_key(|dump| dump.freed).and_then(file_finding).into_iter().collect()
+}
+
+/// Returns the finding about a remedy that deletes a file. Only a file that krescue recognizes gets an `rm` command.
 fn file_finding(remedy: &Remedy) -> Option<Finding> {
-    let Some(RowName::File(path)) = remedy.name() else {
+    let Some(RowName::File(path)) = remedy.row_name() else {
         return None;
     };
     let text = format!("{} is used by {path}, which is not Kafka's", bytes(remedy.freed));
@@ -357,60 +353,62 @@ fn file_finding(remedy: &Remedy) -> Option<Finding> {
 
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
 /// It also names the settings that keep them from filling in the same way.
-fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+fn report_after_apply(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     let Request::Cleanup(request) = &run.request else {
         return Ok(());
     };
-    let volume = if request.choices.volumes.is_empty() { request.on.as_deref() } else { None };
-    let on = dirs_of_volume(host, volume)?;
+    // `None` stands for all volumes, which are measured if `--and-free` has named several.
+    let volume = if request.choices.volumes.is_empty() { request.volume_dir.as_deref() } else { None };
+    let cleaned_dirs = dirs_of_volume(host, volume)?;
     let is_for_amount = matches!(request.goal, CleanupGoal::Free(_));
-    for finding in plan.partitions().flat_map(|log| &log.findings).filter(|finding| finding.code == FindingCode::Volume)
-    {
-        run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
+    let findings = plan.partitions().flat_map(|log| &log.findings);
+    for finding in findings.filter(|finding| finding.code == FindingCode::Volume) {
+        run.print_note(&output::join_lines(["", finding.text.as_str(), finding.next.as_str()]))?;
     }
-    let needs = space_needs(host, &host.startup());
+    let needs = space_needs(host, &host.startup_facts());
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
-    for need in needs.iter().filter(|need| need.dirs.iter().any(|dir| on.contains(dir))) {
-        if let Some(finding) =
-            still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program, is_for_amount)
-        {
-            run.note(&format!("{} {}", finding.text, finding.next))?;
+    for need in needs.iter().filter(|need| need.dirs.iter().any(|dir| cleaned_dirs.contains(dir))) {
+        if let Some(finding) = still_missing_warning(
+            "Do not start the broker yet:",
+            (need, need.missing_after(0)),
+            &program,
+            is_for_amount,
+        ) {
+            run.print_note(&format!("{} {}", finding.text, finding.next))?;
         }
     }
     Ok(())
 }
 
-/// What a cleanup would free, by a trial plan, which is made only for its figures and never stored.
+/// The figures of a cleanup plan that is made only to see what it would free, and is never stored.
 #[derive(Default)]
-struct Freeable {
+struct TrialCleanup {
     bytes: u64,
     has_unknown_retention: bool,
 }
 
-impl Observer for Freeable {
-    fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
-        self.bytes = made.chosen.freed;
-        self.has_unknown_retention = read.has_unknown_retention;
+impl Observer for TrialCleanup {
+    fn on_cleanup(&mut self, inspection: &CleanupInspection, draft: &CleanupDraft) -> Result<(), OpError> {
+        self.bytes = draft.chosen.freed;
+        self.has_unknown_retention = inspection.has_unknown_retention;
         Ok(())
     }
 }
 
 /// Lists what each kind of cleanup would free, for a bare `cleanup`.
 pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<(), OpError> {
-    let host = match stopped_broker(context) {
+    let host = match inspect_stopped_broker(context) {
         Ok(host) => host,
-        Err(error) if error.code == ErrorCode::BrokerRunning && list_served_remedies(context, on, err)? => {
+        Err(error) if error.code == ErrorCode::BrokerRunning && list_running_broker_remedies(context, on, err)? => {
             return Ok(());
         }
         Err(error) => {
             let command = CommandLine::cleanup().while_running();
-            return Err(when_running(
-                error,
-                format!("For a log dir that the broker has taken offline, use {command}."),
-            ));
+            let hint = format!("For a log dir that the broker has taken offline, use {command}.");
+            return Err(with_hint_if_running(error, hint));
         }
     };
-    let mut choices = vec![
+    let mut cleanups = vec![
         ("Stale files", CleanupGoal::Leftovers, on),
         ("Past retention", CleanupGoal::PastRetention(Vec::new()), on),
         ("Stray partitions", CleanupGoal::Strays, on),
@@ -422,113 +420,111 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
     let volumes = dirs.into_iter().filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
     if let Some((dir, space)) = volumes.min_by_key(|(_, space)| space.free) {
         let goal = CleanupGoal::Free((space.total / 10).next_multiple_of(1 << 20));
-        choices.push(("Up to a tenth of the volume, without loss", goal, Some(dir)));
+        cleanups.push(("Up to a tenth of the volume, without loss", goal, Some(dir)));
     }
-    for (label, goal, on) in choices {
-        // The command for an amount is shown even if it frees nothing, because it also lists the other remedies.
+    for (label, goal, on) in cleanups {
         let has_list = goal.has_list();
-        let attempt = |copies| {
+        let attempt = |backup| {
             let request = Request::Cleanup(CleanupRequest {
-                on: on.map(Path::to_owned),
-                copies,
+                volume_dir: on.map(Path::to_owned),
+                backup,
                 choices: Choices { is_lossless: has_list, ..Choices::default() },
                 ..CleanupRequest::new(goal.clone())
             });
-            let mut found = Freeable::default();
-            try_plan(context, &host, &request, &mut found).map(|_| (request, found))
+            let mut trial = TrialCleanup::default();
+            make_trial_plan(context, &host, &request, &mut trial).map(|_| (request, trial))
         };
         // A backup on the same volume would free nothing, and is refused.
-        let (request, found) = match attempt(BackupChoice::Kept).or_else(|_| attempt(BackupChoice::None)) {
+        let (request, trial) = match attempt(BackupChoice::Kept).or_else(|_| attempt(BackupChoice::None)) {
             Ok(tried) => tried,
             Err(error) => {
                 paragraph(err, 0, format!("{label}: {}", sentence(&error.in_one_line())))?;
                 continue;
             }
         };
-        let amount = match found.bytes {
-            0 if found.has_unknown_retention => "nothing, as far as retention is known".to_owned(),
+        let amount = match trial.bytes {
+            0 if trial.has_unknown_retention => "nothing, as far as retention is known".to_owned(),
             0 => "nothing".to_owned(),
             freed => bytes(freed),
         };
         paragraph(err, 0, format!("{label}: frees {amount}."))?;
-        if found.bytes > 0 || found.has_unknown_retention || has_list {
-            write_command(err, context, request.subcommand())?;
+        // The command for an amount is shown even if it frees nothing, because it also lists the other remedies.
+        if trial.bytes > 0 || trial.has_unknown_retention || has_list {
+            write_choice_command(err, context, request.subcommand())?;
         }
     }
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
 }
 
-/// Lists the remedies that free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
-fn list_served_remedies(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
+/// Lists the remedies for the volume of `on`, or the fullest one. Returns `false` if the broker does not use it.
+fn list_running_broker_remedies(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
     let host = Host::find(context, HostAccess::FILES)?;
     let volumes = pressures(context, &host);
     let fullest = volumes.first().and_then(|volume| volume.dirs.first()).map(PathBuf::as_path);
     let Some(dir) = on.or(fullest).filter(|dir| is_served(&host, dir)) else {
         return Ok(false);
     };
-    write_served_rows(err, context, &served_remedies(context, &host, dir, None)?)?;
+    write_running_broker_remedies(err, context, &proposed_remedies(context, &host, dir, None)?)?;
     writeln!(err, "\nEach command only shows a plan.")?;
     Ok(true)
 }
 
-/// A cleanup as it is shown to people.
 struct CleanupText<'a> {
     goal: &'a CleanupGoal,
     /// The first line of a plan that frees nothing of the requested amount.
-    why_empty: Option<&'a str>,
-    made: &'a CleanupDraft,
+    empty_plan_headline: Option<&'a str>,
+    draft: &'a CleanupDraft,
     offer: &'a FreeOffer,
     list: CleanupList<'a>,
     findings: &'a [&'a Finding],
-    /// The lowest risk that the text may name. It is B for stale files while a deleted topic can still be saved.
-    least_risk: Class,
+    /// The lowest risk that the text may name. It is B if the stale files may hold a deleted topic's unsaved records.
+    min_risk: Class,
 }
 
 impl CleanupText<'_> {
     /// Writes the answer, what is deleted and kept, the other remedies, and the warnings.
     fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let made = self.made;
-        let offer = self.offer;
-        let has_warnings = !self.findings.is_empty() || !offer.notes.is_empty();
-        if made.chosen.is_empty() && !self.list.remedies.iter().any(|remedy| remedy.is_marked) {
-            let is_about_segments = self.goal.takes_segments();
-            let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
-            let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.goal, has_exceptions));
+        let Self { draft, offer, .. } = *self;
+        let has_warnings = !self.findings.is_empty() || !offer.warnings.is_empty();
+        let marked = || self.list.remedies.iter().filter(|remedy| remedy.is_marked);
+        if draft.chosen.is_empty() && marked().next().is_none() {
+            let has_exceptions = (self.goal.takes_segments() && has_warnings) || !offer.kept.is_empty();
+            let answer = self.empty_plan_headline.unwrap_or_else(|| empty_headline(self.goal, has_exceptions));
             output::verdict::write(out, Style::Heading, answer)?;
         } else {
-            let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
-            let claim =
-                LossEvidence::of_selection(class, self.list.remedies.iter().filter(|remedy| remedy.is_marked)).claim();
-            output::verdict::write(out, risk_style(claim.class()), headline(made.chosen.freed, &claim))?;
+            let class = record_class(&draft.chosen, &draft.leftovers).max(self.min_risk);
+            let claim = LossEvidence::of_selection(class, marked()).claim();
+            output::verdict::write(out, risk_style(claim.class()), headline(draft.chosen.freed, &claim))?;
         }
         if self.goal.has_list() {
-            write_list(out, &self.list)?;
+            write_remedy_table(out, &self.list)?;
             self.write_manual_remedies(out)?;
         } else {
-            write_groups(out, &deletion_groups(&made.chosen, &made.leftovers, &made.logs), self.least_risk)?;
+            write_deletion_groups(out, &deletion_groups(&draft.chosen, &draft.leftovers, &draft.logs), self.min_risk)?;
         }
-        write_kept(out, offer)?;
+        write_kept_dirs(out, offer)?;
         if has_warnings {
             writeln!(out)?;
         }
         for finding in self.findings {
             TextReport::new(out).finding(None, None, finding)?;
         }
-        for (index, note) in offer.notes.iter().enumerate() {
+        for (index, note) in offer.warnings.iter().enumerate() {
             let note = finding_sentence(note);
             let label = format!("{} ", output::warning("Warning:"));
-            Foldable::Item(index / 4).write(out, |out| output::hanging(out, label, note))?;
+            // Four warnings share each rank.
+            Foldable::Item(index / 4).write(out, |out| output::hanging_paragraph(out, label, note))?;
         }
-        output::detail(out, format!("The next startup {}.", cleanup::startup_needs(offer)))
+        output::verbose_paragraph(out, format!("The next startup {}.", cleanup::startup_needs_text(offer)))
     }
 
     fn write_manual_remedies(&self, out: &mut dyn Write) -> io::Result<()> {
-        if self.offer.costless.is_empty() {
+        if self.offer.lossless_advice.is_empty() {
             return Ok(());
         }
         Foldable::Detail(0).write(out, |out| {
             writeln!(out, "\n{}", output::heading("Other ways to free space"))?;
-            for remedy in &self.offer.costless {
+            for remedy in &self.offer.lossless_advice {
                 paragraph(out, 2, sentence(&remedy.text))?;
                 writeln!(out, "    {}", output::command(&remedy.next))?;
             }
@@ -545,41 +541,39 @@ fn risk_style(class: Class) -> Style {
     }
 }
 
-/// Writes the groups of deletions, with a subtitle for each risk.
-fn write_groups(out: &mut dyn Write, groups: &[DeletionGroup<'_>], least_risk: Class) -> io::Result<()> {
+fn write_deletion_groups(out: &mut dyn Write, groups: &[DeletionGroup<'_>], min_risk: Class) -> io::Result<()> {
     if !groups.is_empty() {
         writeln!(out, "\n{}", output::heading("Will be deleted"))?;
     }
-    for (class, groups) in output::group_by(groups, |group| group.cost.class().max(least_risk)) {
+    for (class, groups) in output::group_by(groups, |group| group.cost.class().max(min_risk)) {
         writeln!(out, "  {}", risk_style(class).paint(class_label(Some(class))))?;
         for (index, group) in groups.into_iter().enumerate() {
             let mut text = group.text();
             let is_harmless = matches!(group.cost, DeletionCost::Leftover(_));
-            let is_named = group.dirs.len() == 1 && group.cost != DeletionCost::Stray;
-            if output::verbose() || !(is_harmless || is_named) {
-                let names = output::name_some(group.dirs.iter().map(|dir| short_dir(dir)), MAX_NAMES);
-                text = output::lines([text, output::dim(names).to_string()]);
+            let text_names_dir = group.dirs.len() == 1 && group.cost != DeletionCost::Stray;
+            if output::verbose() || !(is_harmless || text_names_dir) {
+                let names = output::abridged_list(group.dirs.iter().map(|dir| short_dir(dir)), MAX_NAMES);
+                text = output::join_lines([text, output::dim(names).to_string()]);
             }
             let size = format!("{:>12}  ", bytes(group.freed));
-            Foldable::Item(index).write(out, |out| output::hanging(out, size, text))?;
+            Foldable::Item(index).write(out, |out| output::hanging_paragraph(out, size, text))?;
         }
     }
     Ok(())
 }
 
 /// Writes everything that frees space, least loss first. `--verbose` adds the hidden rows and the details of each one.
-fn write_list(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
+fn write_remedy_table(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
     let rows = list.rows();
-    let name_of = list.names();
+    let name_of = list.row_namer();
     if rows.is_empty() {
         return Ok(());
     }
     writeln!(out)?;
     paragraph(out, 0, output::heading("Ways to free space, least loss first"))?;
     let left = Align::Left;
-    let columns = [("", left), ("FREES", Align::Right), ("RISK", left), ("WHAT", left), ("ROW", left)];
-    let mut table = Table::new(&columns);
-    for group in rows.chunk_by(|a, b| a.group() == b.group()) {
+    let mut table = Table::new(&[("", left), ("FREES", Align::Right), ("RISK", left), ("WHAT", left), ("ROW", left)]);
+    for group in rows.chunk_by(|a, b| a.section_key() == b.section_key()) {
         let mut group = group.to_vec();
         group.order_by_key(|row| !row.is_marked);
         for (index, row) in group.iter().enumerate() {
@@ -592,25 +586,27 @@ fn write_list(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
                 list::remedy_object(row),
                 list.remark(row).map_or(name.clone(), |remark| format!("{name} ({remark})")),
             ]);
-            // If the page is full, higher ranks are left out first. The plan's own losses stay the longest.
-            table.fold(Foldable::Item(match (row.is_marked, class) {
+            // These numbers only set the order in which rows are hidden. Later rows of a group are hidden first, and
+            // unmarked rows sooner than marked ones. The marked rows that lose records stay the longest.
+            table.fold_last_row(Foldable::Item(match (row.is_marked, class) {
                 (true, Class::C) => index / 4,
                 (true, _) => 2 * index,
                 (false, Class::C) => 6 + 14 * index,
                 (false, _) => 2 + 6 * index,
             }));
-            for (label, text) in output::verbose().then(|| list.details(row)).into_iter().flatten() {
-                table.under(format!("     {label}: {text}"));
+            if output::verbose() {
+                for (label, text) in list.details(row) {
+                    table.line_under_row(format!("     {label}: {text}"));
+                }
             }
         }
     }
     table.write(out)?;
-    let legend = "[x] is in this plan. Add another row with --select ROW.";
-    paragraph(out, 0, output::dim(legend))
+    paragraph(out, 0, output::dim("[x] is in this plan. Add another row with --select ROW."))
 }
 
 /// Writes the stale dirs that are not deleted, grouped by the reason.
-fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
+fn write_kept_dirs(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
     if offer.kept.is_empty() {
         return Ok(());
     }
@@ -618,10 +614,10 @@ fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
         writeln!(out, "\n{}", output::heading("Not deleted"))?;
         let groups = output::group_by(&offer.kept, |kept| kept.why.clone());
         for (index, (why, kept)) in groups.into_iter().enumerate() {
-            let size = bytes(kept.iter().map(|kept| kept.allocated).sum());
-            let names = output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
-            let text = output::lines([names, capitalized(&why)]);
-            let write = |out: &mut dyn Write| output::hanging(out, format!("{size:>12}  "), text);
+            let size = bytes(kept.iter().map(|kept| kept.allocated_bytes).sum());
+            let names = output::abridged_list(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
+            let text = output::join_lines([names, capitalized(&why)]);
+            let write = |out: &mut dyn Write| output::hanging_paragraph(out, format!("{size:>12}  "), text);
             // The first group is shown whenever the heading is.
             if index == 0 {
                 write(out)?;
@@ -640,7 +636,7 @@ fn has_command(remedy: &Remedy) -> bool {
 }
 
 /// Writes the retention that a `Fit` gives each topic, and the usage at which the volume then levels off.
-fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
+fn write_fit(out: &mut dyn Write, fit: &TimeLimitFit) -> io::Result<()> {
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(4);
     for topic in &fit.topics {
         table.row(vec![topic.name.clone(), list::fit_topic_text(topic)]);
@@ -652,7 +648,7 @@ fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
 }
 
 /// Writes the remedies of a running broker, each with its command. Returns how many are hidden.
-fn write_served_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
+fn write_running_broker_remedies(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
     let size = bytes(list.target);
     let dir = list.dir.display();
     let title = if list.remedies.is_empty() {
@@ -664,24 +660,25 @@ fn write_served_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) 
         paragraph(out, 0, output::warning(text))?;
     }
     paragraph(out, 0, output::heading(title))?;
-    let limit = if output::verbose() { usize::MAX } else { MAX_SERVED_REMEDIES };
-    let groups = list.remedies.chunk_by(|a, b| served_kind(a) == served_kind(b));
-    let shown: Vec<&Remedy> = groups.flat_map(|group| group.iter().take(limit)).collect();
-    for (at, remedy) in shown.iter().enumerate() {
-        let rank = shown.iter().take(at).filter(|other| served_kind(other) == served_kind(remedy)).count();
+    let limit = if output::verbose() { usize::MAX } else { MAX_REMEDIES_PER_KIND };
+    let groups = list.remedies.chunk_by(|a, b| kind_while_running(a) == kind_while_running(b));
+    let listed: Vec<&Remedy> = groups.flat_map(|group| group.iter().take(limit)).collect();
+    for (index, remedy) in listed.iter().enumerate() {
+        // A full page keeps the first remedy of each kind the longest.
+        let kind = kind_while_running(remedy);
+        let rank = listed.iter().take(index).filter(|other| kind_while_running(other) == kind).count();
         Foldable::Detail(rank).write(out, |out| {
             let (risk, class) = list::remedy_risk(remedy);
-            let what = sentence(&list::remedy_title(remedy));
             let risk = risk_style(class).paint(capitalized(risk));
             writeln!(out)?;
-            paragraph(out, 2, what)?;
+            paragraph(out, 2, sentence(&list::remedy_title(remedy)))?;
             if let Some(fit) = remedy.fit() {
                 write_fit(out, fit)?;
             }
             if !has_command(remedy) {
                 return Ok(());
             }
-            let size = list::remedy_frees(remedy);
+            let size = list::remedy_freed_text(remedy);
             let when = list::remedy_when(remedy);
             let brokers = list::remedy_brokers(remedy);
             let effect = if remedy.deletes_only_later() {
@@ -690,15 +687,15 @@ fn write_served_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) 
                 format!("Frees {size} {when}")
             };
             paragraph(out, 4, format!("{risk}. {effect}. Affects {brokers}."))?;
-            let command = remedy_command(context, &list.dir, remedy);
-            writeln!(out, "    {}", output::command(command))
+            writeln!(out, "    {}", output::command(remedy_command(context, &list.dir, remedy)))
         })?;
     }
-    Ok(list.remedies.len() - shown.len())
+    Ok(list.remedies.len() - listed.len())
 }
 
-fn write_served_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
-    let hidden = write_served_rows(out, context, list)?;
+/// Writes the remedies of a running broker. With `--verbose`, the plan for a stopped broker follows them.
+fn write_running_broker_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
+    let hidden = write_running_broker_remedies(out, context, list)?;
     if list.remedies.iter().map(|remedy| remedy.freed).max().is_some_and(|most| most < list.target) {
         writeln!(out, "\n{}", output::warning(format!("No single way frees {}.", bytes(list.target))))?;
     }
@@ -756,37 +753,37 @@ struct FitTopicFields<'a> {
 }
 
 impl<'a> FitFields<'a> {
-    fn of(fit: &'a Fit) -> Self {
+    fn of(fit: &'a TimeLimitFit) -> Self {
         let topics = fit.topics.iter().map(|topic| FitTopicFields {
             topic: &topic.name,
-            kept_seconds: topic.before,
-            new_seconds: topic.after,
+            kept_seconds: topic.current_s,
+            new_seconds: topic.new_limit_s,
         });
         Self { level_percent: fit.percent, needed_size: fit.needed_size, topics: topics.collect() }
     }
 }
 
 /// Returns the kind of a remedy of a running broker. That list counts a backup among the other files.
-fn served_kind(remedy: &Remedy) -> &'static str {
+fn kind_while_running(remedy: &Remedy) -> &'static str {
     if remedy.is_outside_kafka() { "other_files" } else { list::remedy_kind(remedy) }
 }
 
-fn write_served_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
+fn write_running_broker_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let mut report = JsonReport::new(out);
-    for (at, remedy) in list.remedies.iter().enumerate().filter(|(_, remedy)| has_command(remedy)) {
+    for (index, remedy) in list.remedies.iter().enumerate().filter(|(_, remedy)| has_command(remedy)) {
         let line = ServedRemedyLine {
-            what: served_kind(remedy),
+            what: kind_while_running(remedy),
             text: list::remedy_title(remedy),
             topic: remedy.topic(),
             class: list::remedy_risk(remedy).1,
             allocated: remedy.freed,
             within_ms: remedy.within_ms,
             brokers: &remedy.brokers,
-            best: list.recommended() == Some(at),
+            best: list.recommended() == Some(index),
             fit: remedy.fit().map(FitFields::of),
             command: remedy_command(context, &list.dir, remedy).arguments(),
         };
-        report.line_of("live_way", &line)?;
+        report.write_line_of_kind("live_way", &line)?;
     }
     Ok(())
 }
@@ -794,21 +791,21 @@ fn write_served_json(out: &mut dyn Write, context: &Context, list: &RemedyList) 
 /// Writes the rows of the list, least loss first.
 fn write_list_json(report: &mut JsonReport<'_>, list: &CleanupList<'_>) -> io::Result<()> {
     let first_deletion = list.remedies.iter().position(|remedy| remedy.deletion().is_some()).unwrap_or(0);
-    let name_of = list.names();
+    let name_of = list.row_namer();
     let mut total = 0_u64;
-    for (at, remedy) in list.indexed_rows() {
+    for (index, remedy) in list.indexed_rows() {
         let Some(deletion) = remedy.deletion() else {
-            report.line_of("freeable_other", &other_line(list, remedy))?;
+            report.write_line_of_kind("freeable_other", &freeable_other_line(list, remedy))?;
             continue;
         };
         total = total.saturating_add(deletion.freed());
-        let shown = deletion.marked_or_whole();
-        let is_segments = deletion.log_start.is_some();
+        let deleted = deletion.marked_or_whole();
+        let deletes_segments = deletion.log_start.is_some();
         let line = FreeableLine {
-            rank: (at - first_deletion) as u64 + 1,
-            order: remedy.order(),
+            rank: (index - first_deletion) as u64 + 1,
+            order: remedy.loss_rank(),
             row: name_of(remedy),
-            dir: path(&deletion.log_dir),
+            dir: lossy_path(&deletion.log_dir),
             dir_name: &deletion.dir_name,
             cost: list::remedy_kind(remedy),
             leftover: if let DeletionCost::Leftover(kind) = deletion.cost { Some(kind) } else { None },
@@ -816,33 +813,62 @@ fn write_list_json(report: &mut JsonReport<'_>, list: &CleanupList<'_>) -> io::R
             chosen: remedy.is_marked,
             allocated: remedy.freed,
             total,
-            segments: is_segments.then_some(shown.marked as u64),
-            segments_of: is_segments.then_some(deletion.pieces.len() as u64),
-            log_start_offset: shown.next_start().map(|offset| offset.0),
-            lost_bytes: shown.lost(),
-            loses: list::loses(&shown),
+            segments: deletes_segments.then_some(deleted.marked as u64),
+            segments_of: deletes_segments.then_some(deletion.pieces.len() as u64),
+            log_start_offset: deleted.new_log_start().map(|offset| offset.0),
+            lost_bytes: deleted.lost(),
+            loses: list::deletion_loss_text(&deleted),
             elsewhere: deletion.elsewhere.as_deref(),
-            groups: shown.groups_below(),
-            at_startup: list::startup_effect(&shown),
+            groups: deleted.groups_below(),
+            at_startup: list::startup_effect(&deleted),
         };
-        report.line_of("freeable", &line)?;
+        report.write_line_of_kind("freeable", &line)?;
     }
     Ok(())
 }
 
-/// Writes the warnings of an offer and what the next startup needs.
-fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer) -> io::Result<()> {
-    for text in &offer.notes {
-        report.line_of("doubt", &WarningLine { text })?;
+/// Writes the stale dirs that are kept, the remedies, the warnings, and what the next startup needs. Only a cleanup
+/// that selects from the remedies has a `list`.
+fn write_offer_json(
+    report: &mut JsonReport<'_>,
+    inspection: &CleanupInspection,
+    draft: &CleanupDraft,
+    offer: &FreeOffer,
+    list: Option<&CleanupList<'_>>,
+) -> io::Result<()> {
+    for stale in &draft.leftovers {
+        if let StaleProof::Missing(why) = &stale.proof {
+            let text = format!("{} ({}) is kept: {why}", stale.dir_name, bytes(stale.allocated));
+            let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
+            report.finding(Some(&stale.log_dir), None, &finding)?;
+        }
+    }
+    for finding in &offer.lossless_advice {
+        report.finding(Some(&offer.dir), None, finding)?;
+    }
+    if let Some(list) = list {
+        write_list_json(report, list)?;
+        for remedy in &inspection.standalone_remedies(offer.target_bytes) {
+            let line = RemedyCommandLine {
+                class: inspection.standalone_class(remedy),
+                allocated: remedy.freed,
+                text: list::remedy_title(remedy),
+                command: list::standalone_command(remedy).unwrap_or_default(),
+            };
+            report.write_line_of_kind("way", &line)?;
+        }
+    }
+    for text in &offer.warnings {
+        report.write_line_of_kind("doubt", &WarningLine { text })?;
     }
     let line = StartupNeedsLine {
         free_bytes: offer.startup_free,
-        read_bytes: offer.startup_reads,
+        read_bytes: offer.startup_read_bytes,
         seconds: offer.startup_seconds(),
         bytes_per_s: STARTUP_READ_RATE,
         measured: false,
     };
-    report.line_of("boot_needs", &line)
+    report.write_line_of_kind("boot_needs", &line)
 }
 
 /// A row of the list that deletes stale files or old segments.
@@ -947,16 +973,17 @@ struct FileFields {
     recognized: bool,
 }
 
-fn other_line(list: &CleanupList<'_>, remedy: &Remedy) -> OtherLine {
+fn freeable_other_line(list: &CleanupList<'_>, remedy: &Remedy) -> OtherLine {
     let modified = match remedy.action {
         RemedyAction::Backup { at, .. } | RemedyAction::Files { modified: at, .. } => Some(at),
         _ => None,
     };
-    let to = if let RemedyAction::Move { to, .. } = &remedy.action { Some(path(to)) } else { None };
+    let to = if let RemedyAction::Move { to, .. } = &remedy.action { Some(lossy_path(to)) } else { None };
+    // The first detail of a row says what it loses.
     let loses = list.details(remedy).into_iter().next();
     OtherLine {
-        order: remedy.order(),
-        row: remedy.name().map_or_default(|name| name.to_string()),
+        order: remedy.loss_rank(),
+        row: remedy.row_name().map_or_default(|name| name.to_string()),
         what: list::remedy_kind(remedy),
         chosen: remedy.is_marked,
         allocated: remedy.freed,

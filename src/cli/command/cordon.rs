@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
@@ -42,7 +42,8 @@ pub(crate) struct CordonArgs {
 }
 
 pub(in crate::cli) fn cordon(context: &Context, args: &CordonArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let live = BlockingClient::new(context)?;
-    let request = AdminRequest::Cordon { broker: live.broker(args.broker)?, dir: args.dir.clone(), on: !args.lift };
-    run_request(context, &live, &request, &args.answers, args.json, out)
+    let cluster = BlockingClient::new(context)?;
+    let broker = cluster.target_broker(args.broker)?;
+    let request = AdminRequest::Cordon { broker, dir: args.dir.clone(), on: !args.lift };
+    run_admin_request(context, &cluster, &request, &args.answers, args.json, out)
 }

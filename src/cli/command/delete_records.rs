@@ -7,7 +7,7 @@ use clap::Args as ClapArgs;
 
 use crate::cli::admin_run::{AdminRun, FreedReport};
 use crate::cli::args::ApplyArgs;
-use crate::cli::args::value::{parse_duration, parse_time};
+use crate::cli::args::value::{parse_duration_s, parse_time};
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
@@ -51,7 +51,7 @@ pub(crate) struct DeleteRecordsArgs {
     #[arg(long)]
     pub consumed: bool,
     /// After applying, wait up to this long (such as 10m) for the brokers to free the space of one partition, then explain what is left
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration_s)]
     pub wait_freed: Option<u64>,
     /// Print JSON lines
     #[arg(long)]
@@ -60,14 +60,15 @@ pub(crate) struct DeleteRecordsArgs {
     pub answers: ApplyArgs,
 }
 
-fn request(args: &DeleteRecordsArgs) -> Result<AdminRequest, OpError> {
+/// Returns the deletion that the arguments ask for. Without a limit option, each name must have its own offsets.
+fn deletion_request(args: &DeleteRecordsArgs) -> Result<AdminRequest, OpError> {
     let limits = [
         args.to_offset.map(|offset| RecordsTo::Offset(Offset(offset))),
         args.to_time.map(RecordsTo::Time),
         args.free.map(RecordsTo::Free),
         args.consumed.then_some(RecordsTo::Consumed),
     ];
-    let Some(to) = limits.into_iter().flatten().next() else {
+    let Some(limit) = limits.into_iter().flatten().next() else {
         let cuts = args.names.iter().map(|name| {
             parse_cuts(name).ok_or_else(|| {
                 OpError::usage(format!("it is not given which records of {name} to delete")).hint(
@@ -78,8 +79,8 @@ fn request(args: &DeleteRecordsArgs) -> Result<AdminRequest, OpError> {
         });
         return Ok(AdminRequest::delete_records(cuts.collect::<Result<Vec<_>, _>>()?.concat()));
     };
-    let requests = args.names.iter().map(|name| AdminRequest::deletion(name, to).map_err(OpError::usage));
-    Ok(AdminRequest::all(requests.collect::<Result<_, _>>()?))
+    let requests = args.names.iter().map(|name| AdminRequest::deletion(name, limit).map_err(OpError::usage));
+    Ok(AdminRequest::combine(requests.collect::<Result<_, _>>()?))
 }
 
 pub(in crate::cli) fn delete_records(
@@ -87,19 +88,19 @@ pub(in crate::cli) fn delete_records(
     args: &DeleteRecordsArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let request = request(args)?;
+    let request = deletion_request(args)?;
     if args.wait_freed.is_some() && !matches!(request, AdminRequest::DeleteRecords { .. }) {
         return Err(OpError::usage("--wait-freed measures a single partition")
             .hint(format!("Leave it out. To see the free space afterwards, run {}", CommandLine::volumes())));
     }
-    let live = BlockingClient::new(context)?;
-    let mut run = AdminRun::new(context, &live, request.arguments(), &args.answers, args.json, out);
+    let cluster = BlockingClient::new(context)?;
+    let mut run = AdminRun::new(context, &cluster, request.arguments(), &args.answers, args.json, out);
     let exit = run.run(&request)?;
-    let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, run.applied, exit) else {
+    let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, run.applied_change, exit) else {
         return Ok(exit);
     };
-    if let Some(watch) = live.run(FreedWatch::begin(&live.client, &change))? {
-        let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
+    if let Some(watch) = cluster.block_on(FreedWatch::begin(&cluster.client, &change))? {
+        let report = FreedReport { context, cluster: &cluster, watch: &watch, json: args.json };
         report.write(Some(Duration::from_secs(seconds)), out)?;
     }
     Ok(exit)
@@ -119,7 +120,7 @@ mod tests {
     }
 
     fn parsed(line: &str) -> Result<AdminRequest, OpError> {
-        request(&Line::parse_from(line.split(' ')).args)
+        deletion_request(&Line::parse_from(line.split(' ')).args)
     }
 
     #[test]

@@ -14,15 +14,16 @@ use std::time::{Duration, Instant};
 use clap::{Args as ClapArgs, ValueEnum};
 use tempfile::TempDir;
 
-use super::dashboard::{has_terminal, open, open_recording};
+use super::dashboard;
 use crate::cli::args::GlobalArgs;
 use crate::cli::output;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::run::{Show, Start};
+use crate::dashboard::run::{DashboardMode, FirstScreen};
 use crate::demo::{
     DemoError, DemoMarker, DemoTree, FullVolume, LargeSpec, cluster_recording, evacuation_target, fill_disk,
-    hurry_retention, keep_only, register_partitions, slow_scan, startup_recording, write_dying_disk, write_large,
-    write_lost_metadata, write_mirror, write_no_leader, write_only_copy, write_size_limited, write_undamaged,
+    keep_only_log_dir, register_added_partitions, slow_scan, speed_up_retention, startup_recording, write_dying_disk,
+    write_large, write_lost_metadata, write_mirror, write_no_leader, write_only_copy, write_size_limited,
+    write_undamaged,
 };
 use crate::disk::{enter_user_namespace, files, tree_usage};
 use crate::engine::{JobState, list_jobs};
@@ -83,13 +84,13 @@ pub(in crate::cli) struct DemoArgs {
 }
 
 /// The capacity of a simulated volume in the scenarios that are not about space.
-const LARGE_VOLUME: u64 = 100 << 30;
+const LARGE_CAPACITY: u64 = 100 << 30;
 /// The host name of the scenarios whose data names none.
-const HOST: &str = "kafka-01";
+const DEFAULT_HOST: &str = "kafka-01";
 
 const FLOODED_TOPIC: &str = "clicks";
 
-const SIMULATED: &str = "Demo: the files are real. The brokers and the volumes are simulated.";
+const SIMULATED_HINT: &str = "Demo: the files are real. The brokers and the volumes are simulated.";
 
 /// The start of the folder's name. The process id follows.
 const FOLDER_PREFIX: &str = "krescue-demo-";
@@ -104,9 +105,9 @@ const OPERATOR_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the dashboard gets to show the instruction before the demo follows it.
 const READING_TIME: Duration = Duration::from_secs(6);
 
-/// The files of a scenario, written to its folder.
-struct Written {
+struct ScenarioFiles {
     tree: DemoTree,
+    /// The volume of a scenario about a full or dying disk. Dropping it unmounts it.
     volume: Option<FullVolume>,
     mirror: MirrorSources,
 }
@@ -114,44 +115,36 @@ struct Written {
 pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit, OpError> {
     let scenario = args.scenario;
     demo_folder::disable_network();
-    if args.scenario != Scenario::Large && args.size.is_some() {
+    if scenario != Scenario::Large && args.size.is_some() {
         return Err(OpError::usage("--size applies only to the scenario \"large\"")
             .hint(CommandLine::demo().scenario("large").size("8GiB").to_string()));
     }
-    if !has_terminal() {
+    if !dashboard::has_terminal() {
         return Err(OpError::usage("the demo needs a terminal").code(ErrorCode::NoTerminal));
     }
-    let start = start_of(scenario);
+    let start = dashboard_start(scenario);
     let (folder, _lock) = create_folder(scenario)?;
     if scenario == Scenario::Cluster {
-        return replay(scenario, global, folder.path());
+        return play_recording(scenario, global, folder.path());
     }
-    let Written { tree, volume, mirror } = write_scenario(scenario, args.size, folder.path())?;
+    let ScenarioFiles { tree, volume, mirror } = write_scenario(scenario, args.size, folder.path())?;
     if scenario == Scenario::Crashed {
-        slow_scan::begin();
+        // The scan would otherwise end before the user sees its progress.
+        slow_scan::slow_down_next_scan();
     }
-    let [first, second] = crate::demo::marker::capacities(folder.path());
-    // These are the simulated sizes of the two volumes. A volume that the demo has really mounted gets 0, and keeps its
-    // own size.
-    let capacities = match (scenario, &volume) {
-        (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 3 / 10],
-        (Scenario::FullDisk, _) => [tree_usage(&folder.path().join("data1")).allocated, second * 3 / 10],
-        (Scenario::Crashed | Scenario::Retention | Scenario::Boot | Scenario::Large, _) => [first, second],
-        (Scenario::DyingDisk, _) => [LARGE_VOLUME, 0],
-        _ => [LARGE_VOLUME; 2],
-    };
+    let capacities = simulated_capacities(scenario, volume.as_ref(), folder.path());
     let mut context = demo_context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
     // A read-only session gets a recording instead, because starting the simulated broker changes the log dirs.
-    if scenario == Scenario::Boot && context.forbidden().is_some() {
-        return replay(scenario, global, folder.path());
+    if scenario == Scenario::Boot && context.read_only_reason().is_some() {
+        return play_recording(scenario, global, folder.path());
     }
-    let guard = simulation::begin(&context, script_of(scenario))?;
+    let simulated_brokers = simulation::begin(&context, simulation_script(scenario))?;
     if scenario == Scenario::Boot {
         simulation::run(ServiceAction::Start)?;
     }
-    let exit = with_operator(folder.path(), || open(context, Show::Host, start))?;
-    drop(guard);
+    let exit = with_simulated_operator(folder.path(), || dashboard::open(context, DashboardMode::Host, start))?;
+    drop(simulated_brokers);
     if has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
         let kept = folder.keep();
@@ -160,14 +153,34 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     Ok(exit)
 }
 
-fn replay(scenario: Scenario, global: &GlobalArgs, folder: &Path) -> Result<Exit, OpError> {
-    DemoMarker::default().write(folder).map_err(write_failure)?;
-    let global = GlobalArgs { state_dir: Some(state_dir(folder)), ..global.clone() };
-    let (recording, start) = recording_of(scenario)?;
-    open_recording(recording, 1, start, &global)
+/// Returns the simulated sizes of the volumes of `data1` and `data2`. A really mounted volume gets 0, and keeps its own
+/// size. In `FullDisk`, `data1` is full, and `data2` shrinks from at most a quarter full to at most five sixths full.
+fn simulated_capacities(scenario: Scenario, volume: Option<&FullVolume>, folder: &Path) -> [u64; 2] {
+    let [first, second] = crate::demo::marker::log_dir_capacities(folder);
+    match (scenario, volume) {
+        (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 3 / 10],
+        (Scenario::FullDisk, _) => [tree_usage(&folder.join("data1")).allocated, second * 3 / 10],
+        (Scenario::Crashed | Scenario::Retention | Scenario::Boot | Scenario::Large, _) => [first, second],
+        (Scenario::DyingDisk, _) => [LARGE_CAPACITY, 0],
+        _ => [LARGE_CAPACITY; 2],
+    }
 }
 
-fn write_scenario(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written, OpError> {
+fn play_recording(scenario: Scenario, global: &GlobalArgs, folder: &Path) -> Result<Exit, OpError> {
+    DemoMarker::default().write(folder).map_err(write_failure)?;
+    let global = GlobalArgs { state_dir: Some(state_dir(folder)), ..global.clone() };
+    let name = "the demo";
+    let speed = 1;
+    if scenario != Scenario::Boot {
+        let recording = Recording::read(cluster_recording(), name)?;
+        return dashboard::open_recording(recording, speed, dashboard_start(scenario), &global);
+    }
+    let hint = Some("Demo: a recording of a real broker that recovers 3.3 GiB.".to_owned());
+    let start = FirstScreen { pane: Some(PaneId::Recovery), hint, hint_after_job: None };
+    dashboard::open_recording(skip_to_recovery(Recording::read(startup_recording(), name)?), speed, start, &global)
+}
+
+fn write_scenario(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<ScenarioFiles, OpError> {
     DemoMarker::default().write(folder).map_err(write_failure)?;
     let mut volume = None;
     let mut mirror = MirrorSources::default();
@@ -177,12 +190,11 @@ fn write_scenario(scenario: Scenario, size: Option<u64>, folder: &Path) -> Resul
         Scenario::NoLeader => write_no_leader(folder).map_err(write_failure)?,
         Scenario::DyingDisk => {
             let (tree, mounted) = write_dying_disk(folder).map_err(write_failure)?.map_err(|error| {
-                OpError::refused("cannot mount the read-only volume of this demo").because(&error).hint(
-                    rights::by_user(
-                        "Run it as root, or on a host that allows user namespaces.",
-                        "Run it on a host that allows mounts.",
-                    ),
-                )
+                let hint = rights::by_user(
+                    "Run it as root, or on a host that allows user namespaces.",
+                    "Run it on a host that allows mounts.",
+                );
+                OpError::refused("cannot mount the read-only volume of this demo").because(&error).hint(hint)
             })?;
             volume = Some(mounted);
             tree
@@ -194,25 +206,25 @@ fn write_scenario(scenario: Scenario, size: Option<u64>, folder: &Path) -> Resul
                 // Without the namespace, the mount fails and the full volume is simulated.
                 let _ = enter_user_namespace();
             }
-            let full = fill_disk(folder, write_undamaged, flood).map_err(write_failure)?;
+            let full = fill_disk(folder, write_undamaged, write_flood).map_err(write_failure)?;
             volume = Some(full.volume);
             full.tree
         }
         Scenario::Mirror => {
             let demo = write_mirror(folder).map_err(write_failure)?;
-            mirror.mm2 = Some(demo.mm2);
-            let place = |(alias, dirs)| ClusterSource { alias, at: ClusterLocation::LogDirs(dirs) };
-            mirror.cluster = demo.clusters.into_iter().map(place).collect();
+            mirror.mm2_config = Some(demo.mm2);
+            let to_source = |(alias, dirs)| ClusterSource { alias, location: ClusterLocation::LogDirs(dirs) };
+            mirror.clusters = demo.clusters.into_iter().map(to_source).collect();
             demo.tree
         }
         Scenario::Large => write_large_data(folder, size)?,
     };
-    hurry_retention(&tree).map_err(write_failure)?;
-    Ok(Written { tree, volume, mirror })
+    speed_up_retention(&tree).map_err(write_failure)?;
+    Ok(ScenarioFiles { tree, volume, mirror })
 }
 
 /// Lets a producer flood the broker until a minute before the demo begins.
-fn flood(tree: DemoTree) -> Result<DemoTree, DemoError> {
+fn write_flood(tree: DemoTree) -> Result<DemoTree, DemoError> {
     let ended = simulation::write_flood(&tree.log_dirs, FLOODED_TOPIC, tree.now)
         .map_err(|error| DemoError::at(&tree.config)(std::io::Error::other(error.to_string())))?;
     Ok(DemoTree { now: Timestamp(ended.0 + 60_000), ..tree })
@@ -220,12 +232,13 @@ fn flood(tree: DemoTree) -> Result<DemoTree, DemoError> {
 
 /// Starts the demo's clock and returns the context that points at its files.
 fn demo_context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: [u64; 2]) -> Result<Context, OpError> {
+    // The marker is a file that tells krescue that the folder is a demo's, and what is simulated in it.
     let host = DemoMarker::read(folder).and_then(|(marker, _)| marker.host);
     let marker = DemoMarker {
         clock_start: Some(global.now.unwrap_or(tree.now)),
-        host: host.or_else(|| Some(HOST.to_owned())),
+        host: host.or_else(|| Some(DEFAULT_HOST.to_owned())),
         kafka_version: Some(global.kafka_version.unwrap_or(tree.kafka_version)),
-        capacities: Some(capacities),
+        log_dir_capacities: Some(capacities),
     };
     marker.write(folder).map_err(write_failure)?;
     let global = GlobalArgs {
@@ -237,16 +250,16 @@ fn demo_context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: 
     let mut context = Context::read(&global, SettingFlags::default())?;
     // Flags, the environment and settings files may name the files of a real broker on this host.
     context.settings.log_dirs = None;
-    context.settings.topic_config = None;
+    context.settings.topic_config_file = None;
     context.settings.quarantine = None;
     context.enter_demo()?;
     Ok(context)
 }
 
 /// Returns the pane that a scenario opens on, and its hint.
-fn start_of(scenario: Scenario) -> Start {
+fn dashboard_start(scenario: Scenario) -> FirstScreen {
     let (pane, hint) = match scenario {
-        Scenario::Crashed => (PaneId::Overview, SIMULATED),
+        Scenario::Crashed => (PaneId::Overview, SIMULATED_HINT),
         Scenario::Retention => {
             (PaneId::Segments, "Demo: press W for retention. A new limit waits for the simulated broker.")
         }
@@ -273,13 +286,13 @@ fn start_of(scenario: Scenario) -> Start {
     };
     let hint_after_job = match scenario {
         Scenario::DyingDisk => "Demo: log.dirs is edited for you after the copy. The broker is simulated.",
-        _ => SIMULATED,
+        _ => SIMULATED_HINT,
     };
-    Start { pane: Some(pane), hint: Some(hint.to_owned()), hint_after_job: Some(hint_after_job.to_owned()) }
+    FirstScreen { pane: Some(pane), hint: Some(hint.to_owned()), hint_after_job: Some(hint_after_job.to_owned()) }
 }
 
 /// Returns how the simulated brokers of a scenario behave.
-fn script_of(scenario: Scenario) -> ScenarioScript {
+fn simulation_script(scenario: Scenario) -> ScenarioScript {
     ScenarioScript {
         has_peers: matches!(scenario, Scenario::Crashed | Scenario::Retention | Scenario::FullDisk | Scenario::Boot),
         busy_topic: (scenario == Scenario::FullDisk).then_some(FLOODED_TOPIC),
@@ -290,18 +303,7 @@ fn script_of(scenario: Scenario) -> ScenarioScript {
     }
 }
 
-/// Returns the recording of `boot` or `cluster`, and where it starts.
-fn recording_of(scenario: Scenario) -> Result<(Recording, Start), OpError> {
-    let name = "the demo";
-    if scenario != Scenario::Boot {
-        return Ok((Recording::read(cluster_recording(), name)?, start_of(scenario)));
-    }
-    let hint = Some("Demo: a recording of a real broker that recovers 3.3 GiB.".to_owned());
-    let start = Start { pane: Some(PaneId::Recovery), hint, hint_after_job: None };
-    Ok((skip_to_recovery(Recording::read(startup_recording(), name)?), start))
-}
-
-/// Starts a recording at the last sample before the broker reads its first byte. The JVM takes half a minute to get there.
+/// Starts a recording at the last sample before the broker reads its first byte, which takes the JVM half a minute.
 fn skip_to_recovery(mut recording: Recording) -> Recording {
     let samples = recording.facts.iter().filter_map(|recorded| match &recorded.fact {
         Fact::Boot(report) => Some((recorded.at, report)),
@@ -312,7 +314,7 @@ fn skip_to_recovery(mut recording: Recording) -> Recording {
         progress.all(|progress| progress.bytes_done == 0)
     });
     if let Some((start, _)) = idle.last() {
-        (recording.facts).retain(|recorded| recorded.at >= start || !matches!(recorded.fact, Fact::Boot(_)));
+        recording.facts.retain(|recorded| recorded.at >= start || !matches!(recorded.fact, Fact::Boot(_)));
         for recorded in &mut recording.facts {
             recorded.at = recorded.at.max(start);
         }
@@ -332,14 +334,13 @@ fn create_folder(scenario: Scenario) -> Result<(TempDir, Option<fs::File>), OpEr
             .code(ErrorCode::FileUnwritable)
             .because(&error)
     })?;
-    let lock = lock(folder.path());
+    let lock = try_lock_folder(folder.path());
     Ok((folder, lock))
 }
 
-fn lock(folder: &Path) -> Option<fs::File> {
+fn try_lock_folder(folder: &Path) -> Option<fs::File> {
     // With `/.`, only a directory can be opened. Opening a named pipe of that name would block.
-    let open = fs::File::open(folder.join(".")).ok();
-    open.filter(|file| file.try_lock().is_ok())
+    fs::File::open(folder.join(".")).ok().filter(|file| file.try_lock().is_ok())
 }
 
 fn state_dir(folder: &Path) -> PathBuf {
@@ -353,12 +354,12 @@ fn has_running_job(folder: &Path) -> bool {
 
 /// Returns the system's temporary folder, or one on disk if gigabytes would otherwise go to memory.
 fn parent_folder(scenario: Scenario) -> PathBuf {
-    let usual = std::env::temp_dir();
+    let temp_dir = std::env::temp_dir();
     let on_disk = Path::new("/var/tmp");
-    if scenario == Scenario::Large && is_tmpfs(&usual) && on_disk.is_dir() && !is_tmpfs(on_disk) {
+    if scenario == Scenario::Large && is_tmpfs(&temp_dir) && on_disk.is_dir() && !is_tmpfs(on_disk) {
         return on_disk.to_owned();
     }
-    usual
+    temp_dir
 }
 
 /// Removes the folders of demos whose process is gone and in which no job runs.
@@ -368,7 +369,7 @@ fn remove_abandoned(parent: &Path) {
         let rest = name.to_str().and_then(|name| name.strip_prefix(FOLDER_PREFIX));
         let pid = rest.and_then(|rest| rest.split('-').next()?.parse::<u32>().ok());
         let is_dead = pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists());
-        if is_dead && lock(&entry.path()).is_some() && !has_running_job(&entry.path()) {
+        if is_dead && try_lock_folder(&entry.path()).is_some() && !has_running_job(&entry.path()) {
             // Another user's folder stays. Without the marker, only an empty one is known to be a demo's.
             let remove = if is_marked(&entry.path()) { files::remove_dir_all } else { files::remove_dir };
             let _ = remove(&entry.path());
@@ -384,7 +385,7 @@ fn write_large_data(folder: &Path, size: Option<u64>) -> Result<DemoTree, OpErro
     let writer = std::thread::spawn(move || {
         let spec = LargeSpec { size: size.unwrap_or(DEFAULT_LARGE_SIZE), cancel: &cancelled };
         let tree = write_with_progress(&path, spec)?;
-        register_partitions(&tree).map(|()| tree)
+        register_added_partitions(&tree).map(|()| tree)
     });
     wait_for_writer(&writer, &cancel)?;
     match writer.join() {
@@ -402,7 +403,7 @@ fn write_with_progress(folder: &Path, spec: LargeSpec<'_>) -> Result<DemoTree, D
             reported = Instant::now();
             let ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
             let rate = text::rate(done.saturating_mul(1000) / ms.max(1));
-            let written = text::bytes_of(done, total);
+            let written = text::bytes_out_of(done, total);
             let line = format!("\rkrescue: writing the demo: {written} at {rate}   ");
             let _ = write!(std::io::stderr().lock(), "{line}");
         }
@@ -413,7 +414,6 @@ fn write_with_progress(folder: &Path, spec: LargeSpec<'_>) -> Result<DemoTree, D
     tree
 }
 
-/// Waits for the writer, and cancels it on SIGINT or SIGTERM.
 fn wait_for_writer<T>(writer: &std::thread::JoinHandle<T>, cancel: &AtomicBool) -> Result<(), OpError> {
     use tokio::signal::unix::{SignalKind, signal};
     let no_signals = |error: std::io::Error| OpError::failed("cannot handle signals").because(&error);
@@ -433,20 +433,17 @@ fn wait_for_writer<T>(writer: &std::thread::JoinHandle<T>, cancel: &AtomicBool) 
 }
 
 /// Runs `show`, while a thread plays the operator: it removes a log dir from `log.dirs` once that is evacuated.
-fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
-    let (open, closed) = channel::<()>();
+fn with_simulated_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
+    let (sender, receiver) = channel::<()>();
     let operator = move || {
-        let pause = |time| closed.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
-        let target = || {
-            let log_dir = evacuation_target(folder)?;
-            if has_running_job(folder) { None } else { Some(log_dir) }
-        };
-        while pause(OPERATOR_POLL_INTERVAL) {
-            if target().is_some()
-                && pause(READING_TIME)
-                && let Some(log_dir) = target()
+        let is_open_after = |time| receiver.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+        let finished_target = || evacuation_target(folder).filter(|_| !has_running_job(folder));
+        while is_open_after(OPERATOR_POLL_INTERVAL) {
+            if finished_target().is_some()
+                && is_open_after(READING_TIME)
+                && let Some(log_dir) = finished_target()
             {
-                match keep_only(folder, log_dir) {
+                match keep_only_log_dir(folder, log_dir) {
                     Ok(()) => tracing::info!(target: "krescue", "The demo set log.dirs to {log_dir} for you."),
                     Err(error) => tracing::warn!(target: "krescue", "The demo cannot edit log.dirs: {error}"),
                 }
@@ -457,7 +454,7 @@ fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
     std::thread::scope(|scope| {
         scope.spawn(operator);
         // Dropping the sender ends the thread, also after a panic.
-        let _open = open;
+        let _sender = sender;
         show()
     })
 }
@@ -475,13 +472,12 @@ fn write_failure(error: DemoError) -> OpError {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
 
     #[test]
     fn every_hint_fits_on_a_screen_of_80_columns() {
         for scenario in Scenario::value_variants() {
-            let hint = start_of(*scenario).hint.unwrap();
+            let hint = dashboard_start(*scenario).hint.unwrap();
             assert!(hint.chars().count() <= 76, "{hint}");
         }
     }
@@ -493,7 +489,7 @@ mod tests {
         for folder in &folders {
             files::create_dir(folder, 0o700).unwrap();
         }
-        let _lock = lock(&folders[0]).unwrap();
+        let _lock = try_lock_folder(&folders[0]).unwrap();
         remove_abandoned(parent.path());
         assert_eq!(folders.map(|folder| folder.exists()), [true, false]);
     }
@@ -501,7 +497,7 @@ mod tests {
     #[test]
     fn a_folder_that_only_has_the_name_of_a_demo_stays() {
         let parent = tempfile::tempdir().unwrap();
-        let files = ["notes.txt", crate::demo::MARKER]
+        let files = ["notes.txt", crate::demo::DEMO_MARKER_FILE]
             .map(|name| parent.path().join(format!("{FOLDER_PREFIX}0-{name}/{name}")));
         for file in &files {
             files::create_dir(file.parent().unwrap(), 0o700).unwrap();

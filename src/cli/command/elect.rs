@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::parse_topic_or_partition;
 use crate::ops::cluster::connection::BlockingClient;
@@ -49,10 +49,11 @@ pub(in crate::cli) struct ElectArgs {
 
 pub(in crate::cli) fn elect(context: &Context, args: &ElectArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let partitions = match args.names.as_slice() {
+        // An empty list stands for every partition without a leader.
         [] => Vec::new(),
         names => select_for_election(context, names, args.broker)?,
     };
     let request = AdminRequest::elect(partitions, args.broker);
-    let live = BlockingClient::new(context)?;
-    run_request(context, &live, &request, &args.answers, args.json, out)
+    let cluster = BlockingClient::new(context)?;
+    run_admin_request(context, &cluster, &request, &args.answers, args.json, out)
 }

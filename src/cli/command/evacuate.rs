@@ -69,19 +69,21 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
         ..EvacuationRequest::new(args.source.clone(), args.to.clone())
     };
     let request = Request::Evacuate(request);
-    let mut copy = PlanRun::new(context, request.clone(), &args.answers, args.json, out);
-    let exit = copy.run()?;
-    // `sequel` is set if the copies need a salvage. It has the options and the broker for that second plan.
-    let Some((context, candidate)) = copy.sequel.take() else {
+    let mut copy_run = PlanRun::new(context, request.clone(), &args.answers, args.json, out);
+    let exit = copy_run.run()?;
+    // `pending_salvage` is set if the copies need a salvage. It has the options and the broker for that second plan.
+    let Some((context, candidate)) = copy_run.pending_salvage.take() else {
         return Ok(exit);
     };
+    // Until the process that copied has released its locks, it would be taken for a running broker.
     wait_for_job_exit(&candidate);
     // `--yes HASH` confirms only the copy, so the salvage plan is then shown and not applied.
     let answers = match args.answers.yes {
         Some(_) => ApplyArgs::default(),
         None => args.answers.clone(),
     };
-    let mut salvage = PlanRun::new(&context, request, &answers, args.json, out);
-    salvage.unfixed_problems = usize::from(exit != Exit::Ok);
-    salvage.run()
+    let mut salvage_run = PlanRun::new(&context, request, &answers, args.json, out);
+    // A problem of the copy keeps the exit code from being 0, even if the salvage succeeds.
+    salvage_run.unfixed_problems = usize::from(exit != Exit::Ok);
+    salvage_run.run()
 }

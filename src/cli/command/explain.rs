@@ -1,4 +1,4 @@
-//! `krescue explain`: prints the explanation of a code, or lists all codes.
+//! `explain`: prints the catalog's entry for a code, such as that of a finding or an error, or lists all codes.
 
 use std::io::{self, Write};
 
@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::cli::output::{self, command, dim, heading};
 use crate::ops::{Exit, OpError};
 use crate::present::explain as catalog;
-use crate::present::explain::{CatalogEntry, FixStep, Group};
+use crate::present::explain::{CatalogEntry, CatalogGroup, FixStep};
 use crate::terms::{CommandLine, Placeholder};
 
 pub(super) const HELP: &str = "\
@@ -53,7 +53,6 @@ pub(in crate::cli) struct ExplanationLine<'a> {
     details: &'a [String],
 }
 
-/// Explains `code`, or lists all codes. Reads no configuration and needs no broker.
 pub(in crate::cli) fn explain(code: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     if !code.is_empty() {
         // A verdict has several words, and needs no quotes.
@@ -66,30 +65,30 @@ pub(in crate::cli) fn explain(code: &[String], json: bool, out: &mut dyn Write) 
             write_json(group, entry, out)?;
         }
     } else {
-        write_list(out)?;
+        write_code_list(out)?;
     }
     Ok(Exit::Ok)
 }
 
 fn unknown_code(code: &str) -> OpError {
     let mut error = OpError::usage(format!("there is no code {code:?}"));
-    let close = catalog::suggestions(code);
-    if !close.is_empty() {
-        error = error.hint(format!("Similar codes: {}", close.join(", ")));
+    let similar = catalog::suggestions(code);
+    if !similar.is_empty() {
+        error = error.hint(format!("Similar codes: {}", similar.join(", ")));
     }
     error.hint(format!("List all codes: {}", CommandLine::explain()))
 }
 
-fn write_list(out: &mut dyn Write) -> io::Result<()> {
+fn write_code_list(out: &mut dyn Write) -> io::Result<()> {
     for group in catalog::groups() {
         writeln!(out, "{}", heading(group.title))?;
-        output::fields(out, group.entries.iter().map(|entry| (entry.code, entry.title.clone())))?;
+        output::write_field_table(out, group.entries.iter().map(|entry| (entry.code, entry.title.clone())))?;
         writeln!(out)?;
     }
     output::next_command(out, "", CommandLine::explain().code(Placeholder::Code).to_string())
 }
 
-fn write_entry(group: &Group, entry: &CatalogEntry, out: &mut dyn Write) -> io::Result<()> {
+fn write_entry(group: &CatalogGroup, entry: &CatalogEntry, out: &mut dyn Write) -> io::Result<()> {
     let code = dim(format!("[{}]", entry.code));
     writeln!(out, "{} {code}", heading(&entry.title))?;
     writeln!(out, "\n{}", heading("What it means"))?;
@@ -133,12 +132,12 @@ fn has_placeholder(line: &str) -> bool {
 
 /// Returns whether a command makes a plan without applying it.
 fn only_shows_plan(line: &str) -> bool {
-    let has = |wanted: &str| line.split(' ').any(|word| word == wanted);
-    let plans = ["recover", "cleanup", "undo", "--fix", "--set"];
-    has("krescue") && plans.into_iter().any(has) && !has("--apply")
+    let has_word = |expected: &str| line.split(' ').any(|word| word == expected);
+    let planning_words = ["recover", "cleanup", "undo", "--fix", "--set"];
+    has_word("krescue") && planning_words.into_iter().any(has_word) && !has_word("--apply")
 }
 
-fn write_json(group: &Group, entry: &CatalogEntry, out: &mut dyn Write) -> io::Result<()> {
+fn write_json(group: &CatalogGroup, entry: &CatalogEntry, out: &mut dyn Write) -> io::Result<()> {
     let fix = entry.fix.iter().map(|step| match step {
         FixStep::Text(text) | FixStep::Command(text) => text.as_str(),
     });

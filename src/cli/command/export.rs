@@ -105,7 +105,7 @@ fn parse_isolation(text: &str) -> Result<Isolation, String> {
 const MAX_LISTED: u64 = 20;
 
 pub(in crate::cli) fn export(context: &Context, args: &ExportArgs) -> Result<Exit, OpError> {
-    let filter = filter(args)?;
+    let filter = export_filter(args)?;
     let from = match (&args.from, &args.plan) {
         (Some(dir), _) => ExportFrom::Folder(dir),
         (None, Some(hash)) => ExportFrom::Plan(&hash.0),
@@ -121,38 +121,38 @@ pub(in crate::cli) fn export(context: &Context, args: &ExportArgs) -> Result<Exi
         report.warn(warning);
     }
     for (partition, error) in &selection.unlisted {
-        report.skipped(partition, &Skipped::unreadable(error));
+        report.add_skipped(partition, &Skipped::unreadable(error));
     }
     // The records go directly to standard output. krescue's usual writer ignores a closed pipe, which would make
     // `export | head` read everything.
     let out = File::from(io::stdout().as_fd().try_clone_to_owned()?);
-    let total = DirProgress {
+    let progress = DirProgress {
         bytes_total: selection.sources.iter().map(|source| source.bytes_to_read(&filter)).sum(),
         logs_total: selection.sources.len() as u64,
         ..DirProgress::default()
     };
-    let mut sink = Sink {
+    let mut exporter = RecordExporter {
         // On a terminal, the records would overwrite the bar.
         bar: (!args.json && !out.is_terminal()).then(ProgressReport::start),
         lines: RecordLines::new(out, args.base64),
         report,
-        partition: TopicPartition::new("", 0),
-        done: total,
+        current_partition: TopicPartition::new("", 0),
+        progress,
     };
-    let limiter = ReadRateLimiter::limited(selection.rate);
-    let result =
-        (selection.sources.iter()).try_for_each(|source| sink.export(source, &selection.disk, &limiter, &filter));
+    let limiter = ReadRateLimiter::with_rate(selection.rate);
+    let mut sources = selection.sources.iter();
+    let result = sources.try_for_each(|source| exporter.export(source, &selection.disk, &limiter, &filter));
     match result {
-        Ok(()) => Ok(sink.report.end()),
+        Ok(()) => Ok(exporter.report.finish()),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Stopped),
-        Err(error) => Err(OpError::failed(format!("cannot write the records of {}", sink.partition))
+        Err(error) => Err(OpError::failed(format!("cannot write the records of {}", exporter.current_partition))
             .code(ErrorCode::FileUnwritable)
             .because(&error)
             .hint("The output is incomplete. Send it to a volume with more space, or through a compressor.")),
     }
 }
 
-fn filter(args: &ExportArgs) -> Result<ExportFilter, OpError> {
+fn export_filter(args: &ExportArgs) -> Result<ExportFilter, OpError> {
     let offsets = Offset(args.from_offset.unwrap_or(i64::MIN))..Offset(args.to_offset.unwrap_or(i64::MAX));
     let times = args.from_time.unwrap_or(Timestamp(i64::MIN))..args.to_time.unwrap_or(Timestamp(i64::MAX));
     for (is_empty, unit) in [(offsets.is_empty(), "offset"), (times.is_empty(), "time")] {
@@ -164,15 +164,16 @@ fn filter(args: &ExportArgs) -> Result<ExportFilter, OpError> {
     Ok(ExportFilter { offsets, times, isolation: args.isolation_level, below_log_start: args.below_log_start })
 }
 
-struct Sink {
+/// Takes the records that the engine reads and writes them to standard output, with a progress bar.
+struct RecordExporter {
     lines: RecordLines<File>,
     report: ExportReport,
     bar: Option<ProgressReport>,
-    partition: TopicPartition,
-    done: DirProgress,
+    current_partition: TopicPartition,
+    progress: DirProgress,
 }
 
-impl Sink {
+impl RecordExporter {
     fn export(
         &mut self,
         source: &ExportSource,
@@ -180,31 +181,35 @@ impl Sink {
         limiter: &ReadRateLimiter,
         filter: &ExportFilter,
     ) -> io::Result<()> {
-        self.partition.clone_from(&source.partition);
+        self.current_partition.clone_from(&source.partition);
         self.lines.start(&source.partition)?;
-        let end = self.done.bytes_done + source.bytes_to_read(filter);
+        let bytes_done_after = self.progress.bytes_done + source.bytes_to_read(filter);
         let counts = source.export(disk, limiter, filter, self)?;
         self.lines.flush()?;
-        self.done.bytes_done = end;
-        self.done.logs_done += 1;
-        self.report.exported(source, &counts);
+        self.progress.bytes_done = bytes_done_after;
+        self.progress.logs_done += 1;
+        self.report.add_exported(source, &counts);
         Ok(())
     }
 }
 
-impl ExportSink for Sink {
+impl ExportSink for RecordExporter {
     fn record(&mut self, record: &ExportedRecord<'_>) -> io::Result<()> {
         self.lines.write(record)
     }
 
     fn skipped(&mut self, skipped: &Skipped) {
-        self.report.skipped(&self.partition, skipped);
+        self.report.add_skipped(&self.current_partition, skipped);
     }
 
     fn progress(&mut self, bytes: u64) {
-        self.done.bytes_done = (self.done.bytes_done + bytes).min(self.done.bytes_total);
+        self.progress.bytes_done = (self.progress.bytes_done + bytes).min(self.progress.bytes_total);
         if let Some(bar) = &mut self.bar {
-            bar.tick(&Progress { phase: Phase::Scanning, dirs: vec![self.done.clone()], ..Progress::default() });
+            bar.show_if_due(&Progress {
+                phase: Phase::Scanning,
+                dirs: vec![self.progress.clone()],
+                ..Progress::default()
+            });
         }
     }
 }
@@ -216,12 +221,11 @@ struct ExportReport {
     location: GlobalOptions,
     exit: Exit,
     partitions: u64,
-    skipped: u64,
-    /// How many skipped ranges have intact batches.
-    ambiguous: u64,
+    skipped_ranges: u64,
+    /// How many skipped ranges have intact batches that may be another log's, or may have other offsets.
+    ambiguous_ranges: u64,
     total: ExportCounts,
-    /// The first partition with a corrupt batch.
-    corrupt: Option<TopicPartition>,
+    first_corrupt_partition: Option<TopicPartition>,
 }
 
 impl ExportReport {
@@ -231,10 +235,10 @@ impl ExportReport {
             location,
             exit,
             partitions: 0,
-            skipped: 0,
-            ambiguous: 0,
+            skipped_ranges: 0,
+            ambiguous_ranges: 0,
             total: ExportCounts::default(),
-            corrupt: None,
+            first_corrupt_partition: None,
         }
     }
 
@@ -246,27 +250,27 @@ impl ExportReport {
         }
     }
 
-    fn skipped(&mut self, partition: &TopicPartition, skipped: &Skipped) {
-        self.skipped += 1;
-        self.ambiguous += u64::from(skipped.is_ambiguous);
-        match skipped.reason {
-            SkipReason::Unreadable => self.exit = Exit::Failed,
-            // A consumer would not get these records either.
-            SkipReason::OpenTransaction => {}
-            _ if self.exit == Exit::Ok => self.exit = Exit::Findings,
-            _ => {}
+    fn add_skipped(&mut self, partition: &TopicPartition, skipped: &Skipped) {
+        self.skipped_ranges += 1;
+        self.ambiguous_ranges += u64::from(skipped.is_ambiguous);
+        // An open transaction is no damage, because a consumer would not get its records either.
+        let is_damage = skipped.reason != SkipReason::OpenTransaction;
+        if skipped.reason == SkipReason::Unreadable {
+            self.exit = Exit::Failed;
+        } else if is_damage && self.exit == Exit::Ok {
+            self.exit = Exit::Findings;
         }
         if skipped.reason == SkipReason::Corrupt {
-            self.corrupt.get_or_insert_with(|| partition.clone());
+            self.first_corrupt_partition.get_or_insert_with(|| partition.clone());
         }
         if self.is_json {
             write_report_line(&ReportLine::Skipped { partition, skipped });
-        } else if self.skipped <= MAX_LISTED || output::verbose() {
+        } else if self.skipped_ranges <= MAX_LISTED || output::verbose() {
             output::warn(format!("{partition}: {}", skipped_text(skipped)));
         }
     }
 
-    fn exported(&mut self, source: &ExportSource, counts: &ExportCounts) {
+    fn add_exported(&mut self, source: &ExportSource, counts: &ExportCounts) {
         self.partitions += 1;
         let total = &mut self.total;
         total.records += counts.records;
@@ -282,21 +286,21 @@ impl ExportReport {
         }
     }
 
-    fn end(self) -> Exit {
+    fn finish(self) -> Exit {
         if self.is_json {
             write_report_line(&ReportLine::Summary {
                 records: self.total.records,
                 partitions: self.partitions,
-                skipped: self.skipped,
+                skipped: self.skipped_ranges,
                 exit: self.exit.code(),
             });
         } else {
-            output::note(output::lines(self.summary()));
+            output::note(output::join_lines(self.summary_lines()));
         }
         self.exit
     }
 
-    fn summary(&self) -> Vec<String> {
+    fn summary_lines(&self) -> Vec<String> {
         let total = &self.total;
         let records = |number| plural(number, "record", "records");
         let partitions = plural(self.partitions, "partition", "partitions");
@@ -319,23 +323,17 @@ impl ExportReport {
                 lines.push(format!("Left out {} {what}. To include them, pass {option}.", records(number)));
             }
         }
-        if self.ambiguous > 0 {
-            lines.push(format!(
-                "Left out intact batches in {}. To include them, pass --keep-ambiguous.",
-                plural(self.ambiguous, "range", "ranges")
-            ));
+        if self.ambiguous_ranges > 0 {
+            let ranges = plural(self.ambiguous_ranges, "range", "ranges");
+            lines.push(format!("Left out intact batches in {ranges}. To include them, pass --keep-ambiguous."));
         }
-        if self.skipped > MAX_LISTED && !output::verbose() {
-            lines.push(format!(
-                "Only {MAX_LISTED} of {} skipped ranges are listed. List all with --verbose.",
-                count(self.skipped)
-            ));
+        if self.skipped_ranges > MAX_LISTED && !output::verbose() {
+            let all = count(self.skipped_ranges);
+            lines.push(format!("Only {MAX_LISTED} of {all} skipped ranges are listed. List all with --verbose."));
         }
-        if let Some(partition) = &self.corrupt {
-            lines.push(format!(
-                "In a log dir, corrupt batches can often be repaired: {}",
-                CommandLine::salvage().partition(partition).with(&self.location)
-            ));
+        if let Some(partition) = &self.first_corrupt_partition {
+            let salvage = CommandLine::salvage().partition(partition).with(&self.location);
+            lines.push(format!("In a log dir, corrupt batches can often be repaired: {salvage}"));
         }
         lines
     }

@@ -7,15 +7,15 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::findings::{write_next_step, write_verdict};
-use crate::cli::report::{JsonReport, Report as _, Summary, SummaryAdvice};
+use crate::cli::report::{JsonReport, Report as _, RunSummary, SummaryAdvice};
 use crate::host::{Host, HostAccess};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::connection::BlockingClient;
-use crate::ops::leaders::groups::{on_cluster, on_disk};
+use crate::ops::leaders::groups::{report_from_cluster, report_from_disk};
 use crate::ops::leaders::next_step::after_groups;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
@@ -69,33 +69,38 @@ const MAX_ROWS: usize = 40;
 pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.reset {
         let request = AdminRequest::reset_groups(args.group.clone(), args.only.clone());
-        let live = BlockingClient::new(context)?;
-        return run_request(context, &live, &request, &args.answers, args.json, out);
+        let cluster = BlockingClient::new(context)?;
+        return run_admin_request(context, &cluster, &request, &args.answers, args.json, out);
     }
     let (report, next) = match ask_cluster(context, args) {
         Ok(answer) => answer,
-        Err(error) => read_disk(context, args, error)?,
+        Err(error) => read_from_disk(context, args, error)?,
     };
     let exit = if report.has_findings() { Exit::Findings } else { Exit::Ok };
-    let unknown = report.unknown.iter().map(|why| (Severity::Warning, why));
-    let unknown = unknown.chain(report.share_groups.iter().map(|why| (Severity::Routine, why)));
-    let unknown = unknown.map(|(severity, why)| (severity, sentence(&format!("not checked: {why}"))));
+    // Share groups commit no offsets, so it is harmless that they were not checked.
+    let warnings = report.missing_reasons.iter().map(|why| (Severity::Warning, why));
+    let notes = report.share_groups.iter().map(|why| (Severity::Routine, why));
+    let unchecked = warnings.chain(notes).map(|(severity, why)| (severity, sentence(&format!("not checked: {why}"))));
     if args.json {
         let mut json = JsonReport::new(out);
         for row in &report.rows {
-            json.line_of("commit", &GroupLine::of(row, report.is_from_disk))?;
+            json.write_line_of_kind("commit", &GroupLine::of(row, report.is_from_disk))?;
         }
-        for (severity, text) in unknown {
+        for (severity, text) in unchecked {
             json.finding(None, None, &Finding::new(FindingCode::ClusterNotAsked, severity, text))?;
         }
-        json.end(&Summary { exit, advice: SummaryAdvice::of(&next, None), ..Summary::empty() })?;
+        json.end_without_plan(&RunSummary {
+            exit,
+            advice: SummaryAdvice::from_step(&next, None),
+            ..RunSummary::empty()
+        })?;
     } else {
         write_table(&report, out)?;
-        for (severity, text) in unknown {
+        for (severity, text) in unchecked {
             if severity == Severity::Routine {
                 output::paragraph(out, 0, text)?;
             } else {
-                output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+                output::hanging_paragraph(out, format!("{} ", output::warning("Warning:")), text)?;
             }
         }
         write_next_step(out, &next)?;
@@ -103,26 +108,27 @@ pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn
     Ok(exit)
 }
 
-/// Keeps only the rows that the positional arguments name. Returns the request that resets just those commits.
-fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<AdminRequest, OpError> {
+/// Keeps only the rows that the positional arguments name. Returns the request that would reset just those.
+fn narrow_and_request_reset(report: &mut GroupReport, args: &GroupsArgs) -> Result<AdminRequest, OpError> {
     report.check_named(&args.group).map_err(OpError::failed)?;
     if args.only.is_empty() {
         return Ok(AdminRequest::ResetGroups(args.group.clone()));
     }
-    report.narrow(&args.only).map_err(OpError::failed)?;
-    let beyond = report.rows.iter().filter(|row| row.cut.is_some());
-    let groups: BTreeSet<_> = beyond.clone().map(|row| row.group.clone()).collect();
+    report.retain_named(&args.only).map_err(OpError::failed)?;
+    let beyond_cut = report.rows.iter().filter(|row| row.cut.is_some());
+    let groups: BTreeSet<_> = beyond_cut.clone().map(|row| row.group.clone()).collect();
     let mut only = args.only.clone();
-    only.retain(|name| beyond.clone().any(|row| row.has_name(name)));
+    only.retain(|name| beyond_cut.clone().any(|row| row.has_name(name)));
     Ok(AdminRequest::reset_groups(Vec::from_iter(groups), only))
 }
 
 fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, NextStep), OpError> {
-    let live = BlockingClient::new(context)?;
-    let mut report = live.run(on_cluster(context, &live.client, &args.group))?;
-    let reset = narrow(&mut report, args)?;
-    let next = live.run(after_groups(live.admin(context), &report, &reset));
-    if next.is_none() && !report.unknown.is_empty() && broker_login::step().is_some() {
+    let cluster = BlockingClient::new(context)?;
+    let mut report = cluster.block_on(report_from_cluster(context, &cluster.client, &args.group))?;
+    let reset = narrow_and_request_reset(&mut report, args)?;
+    let next = cluster.block_on(after_groups(cluster.admin(context), &report, &reset));
+    // The broker's own login may be allowed to see the groups that this client cannot.
+    if next.is_none() && !report.missing_reasons.is_empty() && broker_login::step().is_some() {
         let step = NextStep::from(StepKind::LogIn(Subcommand::Groups)).with_code("broker_login");
         return Ok((report, step.with_options(planning_options(context))));
     }
@@ -130,22 +136,22 @@ fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, Nex
 }
 
 /// Reads this host's broker if it is stopped and no cluster was named. Otherwise returns the cluster's `error`.
-fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(GroupReport, NextStep), OpError> {
-    let is_away = matches!(error.code, ErrorCode::ClusterUnreachable | ErrorCode::BrokerNotFound);
-    if context.bootstrap.is_some() || !is_away {
+fn read_from_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(GroupReport, NextStep), OpError> {
+    let is_unreachable = matches!(error.code, ErrorCode::ClusterUnreachable | ErrorCode::BrokerNotFound);
+    if context.bootstrap.is_some() || !is_unreachable {
         return Err(error);
     }
     let host = Host::find(context, HostAccess::FILES);
     let Some(host) = host.ok().filter(|host| host.broker_state.is_down()) else {
         return Err(error);
     };
-    let mut report = on_disk(context, &host, &args.group)?;
-    let reset = narrow(&mut report, args)?;
-    let next = report.rows.iter().any(|row| row.cut.is_some()).then(|| {
-        let command = reset.command_line().with(&planning_options(context));
-        NextStep::from(StepKind::ResetGroupsLater(command)).with_code(NextStep::BEYOND_CUT)
-    });
-    Ok((report, next.unwrap_or(NextStep::NOTHING)))
+    let mut report = report_from_disk(context, &host, &args.group)?;
+    let reset = narrow_and_request_reset(&mut report, args)?;
+    if report.rows.iter().all(|row| row.cut.is_none()) {
+        return Ok((report, NextStep::NOTHING));
+    }
+    let command = reset.command_line().with(&planning_options(context));
+    Ok((report, NextStep::from(StepKind::ResetGroupsLater(command)).with_code(NextStep::BEYOND_CUT)))
 }
 
 fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
@@ -153,7 +159,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
     write_verdict(out, style, &report.headline())?;
     let mut rows: Vec<_> = report.rows.iter().collect();
     rows.order_by_key(|row| row.state());
-    let shown = if output::verbose() { rows.len() } else { MAX_ROWS };
+    let limit = if output::verbose() { rows.len() } else { MAX_ROWS };
     let mut table = Table::new(&[
         ("GROUP", Align::Left),
         ("PARTITION", Align::Left),
@@ -162,21 +168,21 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
         ("LAG", Align::Right),
         ("STATE", Align::Left),
     ]);
-    for row in rows.iter().take(shown) {
+    for row in rows.iter().take(limit) {
         table.row(vec![
             row.group.clone(),
             row.partition.to_string(),
             offset(row.commit.offset),
-            row.log.map_or_else(|| "unknown".to_owned(), |bounds| offset(bounds.1)),
+            row.log_range.map_or_else(|| "unknown".to_owned(), |(_, end)| offset(end)),
             row.lag().map_or_else(|| "-".to_owned(), count),
             row.state().label().to_owned(),
         ]);
         if let Some(reason) = row.reason() {
-            table.under(format!("  {reason}"));
+            table.line_under_row(format!("  {reason}"));
         }
     }
     table.write_section(out)?;
-    output::omitted(out, rows.len().saturating_sub(shown))
+    output::write_omitted_count(out, rows.len().saturating_sub(limit))
 }
 
 /// One committed offset of one group, from `groups`.
@@ -209,8 +215,8 @@ impl<'a> GroupLine<'a> {
             partition: row.partition.partition,
             committed: row.commit.offset,
             leader_epoch: row.commit.leader_epoch,
-            log_start_offset: row.log.map(|bounds| bounds.0),
-            log_end_offset: row.log.map(|bounds| bounds.1),
+            log_start_offset: row.log_range.map(|(start, _)| start),
+            log_end_offset: row.log_range.map(|(_, end)| end),
             lag_records: row.lag(),
             state: row.state(),
             cut_offset: row.cut.map(|cut| cut.offset),

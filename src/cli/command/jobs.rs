@@ -1,4 +1,4 @@
-//! `jobs`: lists the processes that apply plans.
+//! `jobs`: lists the running and past jobs. A *job* is a process that applies one plan.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -7,8 +7,8 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 
 use crate::cli::output::{self, Align, Style, Table, bar, paragraph};
-use crate::cli::report::findings::report_unreadable;
-use crate::cli::report::{JsonLine, JsonReport, ProgressLine, time};
+use crate::cli::report::findings::report_unreadable_state;
+use crate::cli::report::{JsonLine, JsonReport, ProgressLine, rfc3339_or_none};
 use crate::engine::{JobOutcome, JobState, JobSummary, PlanStore, list_jobs};
 use crate::ops::offline::{killed_job_advice, location_options};
 use crate::ops::{Context, Exit, OpError, clock};
@@ -41,29 +41,27 @@ pub(crate) struct JobsArgs {
 
 /// The width of a progress bar, in columns.
 const BAR_CELLS: usize = 20;
-/// This many of the newest jobs are described. Each needs its whole plan read.
-const MAX_DESCRIBED: usize = 10;
+/// This many of the newest jobs get the title of their plan. A title costs a read of the whole plan.
+const MAX_TITLES: usize = 10;
 
 pub(in crate::cli) fn jobs(context: &Context, args: &JobsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let state_dir = context.state_dir()?;
-    let jobs = list_jobs(&state_dir.value)?;
-    let unreadable = JobSummary::unreadable(&state_dir.value);
+    let state_dir = &context.state_dir()?.value;
+    let jobs = list_jobs(state_dir)?;
+    let unreadable = JobSummary::unreadable_job_warnings(state_dir);
     if args.json {
         let mut report = JsonReport::new(out);
         for job in &jobs {
-            report.line_of("job", &job_line(context, &state_dir.value, job))?;
+            report.write_line_of_kind("job", &job_line(context, state_dir, job))?;
             if let Some(progress) = progress_line(job) {
-                report.line(&JsonLine::Progress(progress))?;
+                report.write_line(&JsonLine::Progress(progress))?;
             }
         }
-        return report_unreadable(&unreadable, true, out);
-    }
-    if !jobs.is_empty() {
-        write_jobs(context, &state_dir.value, &jobs, out)?;
+    } else if !jobs.is_empty() {
+        write_jobs(context, state_dir, &jobs, out)?;
     } else if unreadable.is_empty() {
-        paragraph(out, 0, format!("There are no jobs in {}.", state_dir.value.display()))?;
+        paragraph(out, 0, format!("There are no jobs in {}.", state_dir.display()))?;
     }
-    report_unreadable(&unreadable, false, out)
+    report_unreadable_state(&unreadable, args.json, out)
 }
 
 fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mut dyn Write) -> io::Result<()> {
@@ -85,10 +83,10 @@ fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mu
         let plan = short_hash(&line.plan).to_owned();
         let started = age(job.spec.started_at, context.now);
         table.row(vec![line.id, plan, state.to_string(), started, line.who]);
-        if jobs.len() - index <= MAX_DESCRIBED
+        if jobs.len() - index <= MAX_TITLES
             && let Ok(stored) = store.find(&job.spec.plan)
         {
-            table.under(format!("  {}", title(&stored.plan)));
+            table.line_under_row(format!("  {}", title(&stored.plan)));
         }
         if job.state == JobState::Running
             && let Some(progress) = &job.progress
@@ -96,10 +94,10 @@ fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mu
             let done = progress.steps_done;
             let total = progress.steps_total;
             let steps = plural(total, "step", "steps");
-            table.under(format!("  {} {} of {steps}", bar(done, total, BAR_CELLS), count(done)));
+            table.line_under_row(format!("  {} {} of {steps}", bar(done, total, BAR_CELLS), count(done)));
         }
         if let Some(cause) = &line.cause {
-            table.under(format!("  {}", sentence(cause)));
+            table.line_under_row(format!("  {}", sentence(cause)));
         }
     }
     table.write(out)?;
@@ -138,14 +136,16 @@ fn progress_line(job: &JobSummary) -> Option<ProgressLine> {
     let progress = job.progress.as_ref()?;
     let (bytes_done, bytes_total) = progress.bytes();
     let now = clock::now();
-    let elapsed = u64::try_from(now.0.saturating_sub(job.spec.started_at.0)).unwrap_or(0);
-    let running = job.state == JobState::Running && bytes_done > 0 && elapsed > 0;
-    let bytes_per_s = running.then(|| bytes_done.saturating_mul(1000) / elapsed.max(1));
-    let end_time = bytes_per_s
-        .filter(|rate| *rate > 0 && bytes_done < bytes_total)
-        .map(|rate| (bytes_total - bytes_done).saturating_mul(1000) / rate)
-        .and_then(|left| i64::try_from(left).ok())
-        .and_then(|left| time(Timestamp(now.0.saturating_add(left))));
+    let elapsed_ms = u64::try_from(now.0.saturating_sub(job.spec.started_at.0)).unwrap_or(0);
+    let has_rate = job.state == JobState::Running && bytes_done > 0 && elapsed_ms > 0;
+    let bytes_per_s = has_rate.then(|| bytes_done.saturating_mul(1000) / elapsed_ms.max(1));
+    let end_time = match bytes_per_s {
+        Some(rate @ 1..) if bytes_done < bytes_total => {
+            let left_ms = i64::try_from((bytes_total - bytes_done).saturating_mul(1000) / rate);
+            left_ms.ok().and_then(|left_ms| rfc3339_or_none(Timestamp(now.0.saturating_add(left_ms))))
+        }
+        _ => None,
+    };
     Some(ProgressLine { job: Some(job.id.to_string()), bytes_per_s, end_time, ..ProgressLine::of(progress) })
 }
 

@@ -3,6 +3,7 @@
 //! - `check` shows the state of the metadata log, what startup would do, and the recommended repair.
 //! - `show` lists the topics, partitions, configs and voters that the metadata log holds.
 //! - `backup` saves the cluster's metadata, or verifies a backup.
+//! - `repair`, `rebuild` and `quorum` only build a request here. `PlanRun` plans and applies it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -15,20 +16,24 @@ use serde_json::{Value, json};
 use crate::cli::args::ApplyArgs;
 use crate::cli::output::{self, Align, Style, Table, write_json_line};
 use crate::cli::plan_run::PlanRun;
-use crate::cli::report::findings::{layout, worst_style, write_findings, write_next, write_provenance, write_verdict};
-use crate::cli::report::{JsonReport, Report as _, Summary};
+use crate::cli::report::findings::{
+    finding_layout, worst_style, write_findings, write_next_command, write_provenance, write_verdict,
+};
+use crate::cli::report::{JsonReport, Report as _, RunSummary};
 use crate::engine::Reading;
 use crate::host::HostAccess;
 use crate::metadata::inspection::{AccessKind, ReadableRecords};
 use crate::metadata::release_support::parse_level;
-use crate::metadata::{MetadataImage, features};
-use crate::ops::check::exit_of;
-use crate::ops::metadata::{better_backup, export, inspect, interrupted_repair, read_backup, read_node, save_backup};
+use crate::metadata::{MetadataImage, feature_levels};
+use crate::ops::check::exit_for_problems;
+use crate::ops::metadata::{
+    better_backup, export_facts, inspect_node, read_backup, read_local_node, save_backup, ways_to_end_repair,
+};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::metadata::{Backup, BackupSource, LocalNode, RecommendedRepair, advise};
 use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStartup, metadata_log_problems};
 use crate::present::findings::Occasion;
-use crate::present::metadata::{advice_step, check_headline, check_rows, ids_text, shown_configs};
+use crate::present::metadata::{advice_step, check_headline, check_rows, configs_without_secrets, ids_text};
 use crate::present::offline::request::{MetadataAction, MetadataInputs, Request};
 use crate::present::text::{self, plural, sentence};
 use crate::settings::QuarantineSetting;
@@ -210,7 +215,7 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         MetadataCommand::Check => return check(context, json, out),
         MetadataCommand::Show => return show(context, json, out),
         MetadataCommand::Export => {
-            write_json_line(out, &export(context)?)?;
+            write_json_line(out, &export_facts(context)?)?;
             return Ok(Exit::Ok);
         }
         MetadataCommand::Backup { to, keep, verify } => {
@@ -228,7 +233,7 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         return Err(OpError::usage("only a rebuild restores a backup")
             .hint(format!("Run: {}", CommandLine::metadata_rebuild().backup(Placeholder::File))));
     }
-    let sources = MetadataInputs {
+    let inputs = MetadataInputs {
         from: plan.from.clone(),
         facts: plan.facts.clone(),
         backup: plan.backup.clone(),
@@ -237,27 +242,28 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         assume_stopped: plan.assume_stopped,
         trust_settings: plan.trust_settings,
     };
-    PlanRun::new(context, Request::Metadata(action, sources), &plan.answers, json, out).run()
+    PlanRun::new(context, Request::Metadata(action, inputs), &plan.answers, json, out).run()
 }
 
 /// Runs `metadata check`. It recommends no repair while an earlier one is unfinished or the log cannot be checked.
 fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let host = inspect(context)?.with_access(HostAccess::NODE_CHECK);
-    let node = read_node(&host)?;
+    let host = inspect_node(context)?.with_access(HostAccess::NODE_CHECK);
+    let node = read_local_node(&host)?;
     let problems = metadata_log_problems(&node.startup, &node.log);
-    let interrupted = interrupted_repair(context, &node);
-    let is_checked = node.diagnosis.obstacle.is_none() && interrupted.is_none();
-    let advice = if is_checked { advise(&node) } else { RecommendedRepair::None };
-    let found = better_backup(context, &node, advice);
-    let backup = found.as_ref().ok().and_then(Option::as_deref);
-    let advice = if backup.is_some() { RecommendedRepair::Rebuild } else { advice };
-    let is_fine = advice == RecommendedRepair::None && node.diagnosis.startup == MetadataStartup::Starts;
-    let exit = if is_fine { exit_of(&problems) } else { Exit::Findings };
-    let headline = check_headline(&node, advice, exit == Exit::Ok);
+    let interrupted = ways_to_end_repair(context, &node);
+    let can_advise = node.diagnosis.obstacle.is_none() && interrupted.is_none();
+    let repair = if can_advise { advise(&node) } else { RecommendedRepair::None };
+    // A backup that loses less than the advised repair turns the advice into a rebuild from it.
+    let backup_search = better_backup(context, &node, repair);
+    let backup = backup_search.as_ref().ok().and_then(Option::as_deref);
+    let repair = if backup.is_some() { RecommendedRepair::Rebuild } else { repair };
+    let is_fine = repair == RecommendedRepair::None && node.diagnosis.startup == MetadataStartup::Starts;
+    let exit = if is_fine { exit_for_problems(&problems) } else { Exit::Findings };
+    let headline = check_headline(&node, repair, exit == Exit::Ok);
     let run = host.run_line(context, "metadata check", Reading::Everything);
     if json {
         JsonReport::new(out).run(&run)?;
-        write_json_line(out, &metadata_log_line(&node, advice, backup, interrupted.is_some()))?;
+        write_json_line(out, &metadata_log_line(&node, repair, backup, interrupted.is_some()))?;
         let mut report = JsonReport::new(out);
         problems.iter().try_for_each(|problem| report.problem(problem))?;
         report.end_with_headline(exit, headline)?;
@@ -269,39 +275,40 @@ fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpE
     };
     write_verdict(out, style, headline)?;
     writeln!(out)?;
-    output::fields(out, check_rows(&node))?;
-    write_findings(out, &problems, Occasion::Startup, layout())?;
+    output::write_field_table(out, check_rows(&node))?;
+    write_findings(out, &problems, Occasion::Startup, finding_layout())?;
     write_provenance(out, &run)?;
     for (text, command) in interrupted.unwrap_or_default() {
         writeln!(out)?;
         output::next_command(out, text, command)?;
     }
-    if let Err(error) = &found {
+    if let Err(error) = &backup_search {
         output::paragraph(out, 0, output::warning(sentence(&error.message)))?;
     }
-    if let Some((text, command)) = advice_step(&node, advice, backup) {
-        write_next(out, context, text, command)?;
+    if let Some((text, command)) = advice_step(&node, repair, backup) {
+        write_next_command(out, context, text, command)?;
     }
     Ok(exit)
 }
 
 fn metadata_log_line(
     node: &LocalNode,
-    advice: RecommendedRepair,
+    repair: RecommendedRepair,
     backup: Option<&Path>,
     is_interrupted: bool,
 ) -> Value {
     let log = node.inspection();
     let segments = log.iter().flat_map(|log| &log.segments);
-    let segments = segments
-        .map(|segment| json!({"file": segment.name, "base_offset": segment.base_offset, "bytes": segment.bytes}));
+    let segments =
+        segments.map(|file| json!({"file": file.name, "base_offset": file.base_offset, "bytes": file.bytes}));
     let snapshots = log.iter().flat_map(|log| &log.snapshots);
-    let snapshots =
-        snapshots.map(|snapshot| json!({"file": snapshot.name, "end_offset": snapshot.end_offset, "epoch": snapshot.epoch, "bytes": snapshot.bytes}));
+    let snapshots = snapshots.map(
+        |file| json!({"file": file.name, "end_offset": file.end_offset, "epoch": file.epoch, "bytes": file.bytes}),
+    );
     let end = node.diagnosis.has_records.then_some(node.records.end);
     json!({
         "kind": "metadata_log",
-        "dir": node.home().map(|home| home.path.join(METADATA_LOG_DIR).display().to_string()),
+        "dir": node.metadata_home().map(|home| home.path.join(METADATA_LOG_DIR).display().to_string()),
         "role": node.diagnosis.role,
         "voters": node.voters(),
         "epoch": end.map(|end| end.epoch),
@@ -311,25 +318,25 @@ fn metadata_log_line(
         "strays": node.stray_count(),
         "startup": node.diagnosis.startup,
         "interrupted": is_interrupted,
-        "repair": advice,
-        "command": advice_step(node, advice, backup).map(|(_, command)| command.to_string()),
+        "repair": repair,
+        "command": advice_step(node, repair, backup).map(|(_, command)| command.to_string()),
     })
 }
 
 fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let host = inspect(context)?;
-    let node = read_node(&host)?;
+    let host = inspect_node(context)?;
+    let node = read_local_node(&host)?;
     let records = &node.records;
-    if records.applied == 0 {
+    if records.applied_count == 0 {
         return Err(OpError::failed("the metadata log is missing, empty or unreadable")
             .hint(format!("See why, and what repairs it: {}", CommandLine::metadata_check())));
     }
-    let is_complete = records.losses.is_empty() && records.unknown_record.is_none();
+    let is_complete = records.loss_offsets.is_empty() && records.unknown_record.is_none();
     let exit = if is_complete { Exit::Ok } else { Exit::Findings };
     if json {
         JsonReport::new(out).run(&host.run_line(context, "metadata show", Reading::Everything))?;
-        write_show_lines(out, &node, is_complete)?;
-        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
+        write_image_json(out, &node, is_complete)?;
+        JsonReport::new(out).end_without_plan(&RunSummary { exit, ..RunSummary::empty() })?;
         return Ok(exit);
     }
     let answer = format!(
@@ -357,18 +364,17 @@ fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpEr
 fn broker_configs(node: &LocalNode) -> Vec<(Option<i32>, BTreeMap<&str, &str>)> {
     let mut ids: BTreeSet<Option<i32>> = node.other_brokers().into_iter().map(Some).collect();
     ids.extend([None, Some(node.id())]);
-    let configs = ids.into_iter().map(|id| (id, shown_configs(node.records.image.broker_configs(id))));
+    let configs = ids.into_iter().map(|id| (id, configs_without_secrets(node.records.image.broker_configs(id))));
     configs.filter(|(_, configs)| !configs.is_empty()).collect()
 }
 
-/// The labels of [`access_counts`].
 const ACCESS_LABELS: [&str; 4] = ["ACLs", "SCRAM credentials", "Delegation tokens", "Quotas"];
 
 fn access_counts(records: &ReadableRecords) -> [u64; 4] {
     [
-        records.state.count(AccessKind::Acl),
-        records.state.count(AccessKind::ScramCredential),
-        records.state.count(AccessKind::DelegationToken),
+        records.state.access_count(AccessKind::Acl),
+        records.state.access_count(AccessKind::ScramCredential),
+        records.state.access_count(AccessKind::DelegationToken),
         records.image.quotas().len() as u64,
     ]
 }
@@ -382,7 +388,7 @@ fn write_cluster(out: &mut dyn Write, node: &LocalNode) -> io::Result<()> {
     let records = &node.records;
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
     let mut row = |label: &str, value: String| table.row(vec![label.to_owned(), value]);
-    row("Features", crate::present::metadata::features(&features(&records.image)));
+    row("Features", crate::present::metadata::features_text(&feature_levels(&records.image)));
     match &records.voters {
         Some(voters) => {
             for voter in voters {
@@ -419,16 +425,16 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
             text::count(topic.partitions.numbered().len() as u64),
             ids_text(&Vec::from_iter(brokers)),
         ]);
-        let configs = shown_configs(image.topic_configs(name));
+        let configs = configs_without_secrets(image.topic_configs(name));
         if !configs.is_empty() {
-            table.under(format!("  {}", configs_text(&configs)));
+            table.line_under_row(format!("  {}", configs_text(&configs)));
         }
         if !output::verbose() {
             continue;
         }
         for (number, partition) in topic.partitions.numbered() {
             let leader = partition.leader.map_or_else(|| "no leader".to_owned(), |id| format!("leader {id}"));
-            table.under(format!(
+            table.line_under_row(format!(
                 "  Partition {number}: {leader} in epoch {}; replicas {}; ISR {}",
                 partition.leader_epoch,
                 ids_text(&partition.replicas),
@@ -444,9 +450,9 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
     Ok(())
 }
 
-fn write_show_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::Result<()> {
+fn write_image_json(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::Result<()> {
     let records = &node.records;
-    let image = &node.records.image;
+    let image = &records.image;
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);
     let configs = broker_configs(node).into_iter().map(|(id, configs)| json!({"broker": id, "configs": configs}));
     let line = json!({
@@ -454,7 +460,7 @@ fn write_show_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) ->
         "epoch": records.end.epoch,
         "end_offset": records.end.offset,
         "complete": is_complete,
-        "features": features(image),
+        "features": feature_levels(image),
         "voters": node.voters(),
         "dynamic_quorum": records.voters.is_some(),
         "brokers": image.brokers().map(|(id, _)| id).collect::<Vec<_>>(),
@@ -472,7 +478,7 @@ fn write_show_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) ->
             "topic": name,
             "topic_id": topic.topic_id,
             "partitions": topic.partitions.numbered().len(),
-            "configs": shown_configs(image.topic_configs(name)),
+            "configs": configs_without_secrets(image.topic_configs(name)),
         });
         write_json_line(out, &line)?;
         for (number, partition) in topic.partitions.numbered() {
@@ -502,13 +508,13 @@ fn take_backup(
     let exit = if saved.warnings.is_empty() { Exit::Ok } else { Exit::Findings };
     if json {
         let deleted: Vec<String> = saved.deleted.iter().map(|path| path.display().to_string()).collect();
-        let run = json!({
+        let extra = json!({
             "written": saved.is_written,
             "deleted": deleted,
             "quorum_errors": saved.quorum_errors,
             "warnings": saved.warnings,
         });
-        write_backup_lines(out, &saved.backup, &saved.path, run, exit)?;
+        write_backup_json(out, &saved.backup, &saved.path, extra, exit)?;
         return Ok(exit);
     }
     let path = saved.path.display();
@@ -524,7 +530,7 @@ fn take_backup(
         output::paragraph(out, 0, output::warning(warning))?;
     }
     for error in &saved.quorum_errors {
-        output::detail(out, error)?;
+        output::verbose_paragraph(out, error)?;
     }
     if !saved.deleted.is_empty() {
         let count = plural(saved.deleted.len() as u64, "older backup", "older backups");
@@ -537,7 +543,7 @@ fn take_backup(
 fn verify_backup(path: &Path, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let backup = read_backup(path)?;
     if json {
-        write_backup_lines(out, &backup, path, json!({}), Exit::Ok)?;
+        write_backup_json(out, &backup, path, json!({}), Exit::Ok)?;
     } else {
         output::paragraph(out, 0, output::heading("The backup is intact."))?;
         write_backup_contents(out, &backup)?;
@@ -546,14 +552,11 @@ fn verify_backup(path: &Path, json: bool, out: &mut dyn Write) -> Result<Exit, O
 }
 
 fn write_backup_contents(out: &mut dyn Write, backup: &Backup) -> io::Result<()> {
-    let origin = &backup.origin;
-    let records = &backup.records;
+    let Backup { origin, records, .. } = backup;
     let node = format!("node {} on {}", origin.node_id, origin.host);
     let source = match origin.source {
         BackupSource::Quorum => format!("The quorum's leader, asked by {node}"),
-        BackupSource::RunningNode => {
-            format!("The files of the running {node}. No controller gave its log.")
-        }
+        BackupSource::RunningNode => format!("The files of the running {node}. No controller gave its log."),
         BackupSource::StoppedNode => format!("The files of the stopped {node}"),
     };
     let end = format!(
@@ -566,13 +569,12 @@ fn write_backup_contents(out: &mut dyn Write, backup: &Backup) -> io::Result<()>
     rows.push(("Topics", text::count(records.image.topics().count() as u64)));
     rows.extend(ACCESS_LABELS.into_iter().zip(access_counts(records).map(text::count)));
     writeln!(out)?;
-    output::fields(out, rows)
+    output::write_field_table(out, rows)
 }
 
-/// Prints the line of a backup with the fields of `run`, and the summary.
-fn write_backup_lines(out: &mut dyn Write, backup: &Backup, path: &Path, run: Value, exit: Exit) -> io::Result<()> {
-    let origin = &backup.origin;
-    let records = &backup.records;
+/// Prints the line of a backup with the fields of the object `extra`, and the summary.
+fn write_backup_json(out: &mut dyn Write, backup: &Backup, path: &Path, extra: Value, exit: Exit) -> io::Result<()> {
+    let Backup { origin, records, .. } = backup;
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);
     let mut line = json!({
         "kind": "metadata_backup",
@@ -585,16 +587,16 @@ fn write_backup_lines(out: &mut dyn Write, backup: &Backup, path: &Path, run: Va
         "timestamp": backup.as_of(),
         "epoch": records.end.epoch,
         "end_offset": records.end.offset,
-        "features": features(&records.image),
+        "features": feature_levels(&records.image),
         "topics": records.image.topics().count(),
         "acls": acls,
         "scram_credentials": scram_credentials,
         "delegation_tokens": delegation_tokens,
         "quotas": quotas,
     });
-    if let (Some(line), Value::Object(run)) = (line.as_object_mut(), run) {
-        line.extend(run);
+    if let (Some(line), Value::Object(extra)) = (line.as_object_mut(), extra) {
+        line.extend(extra);
     }
     write_json_line(out, &line)?;
-    JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })
+    JsonReport::new(out).end_without_plan(&RunSummary { exit, ..RunSummary::empty() })
 }

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::parse_partition;
 use crate::cli::plan_run::PlanRun;
@@ -61,25 +61,25 @@ pub(crate) struct MoveArgs {
 pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // Only a running broker can cancel a move, or be addressed by its id.
     let local = if args.cancel || args.broker.is_some() { None } else { inspect_local_broker(context)? };
-    let broker_state = match local {
-        Some(broker) if broker.broker_state == HostBrokerState::Down => {
+    if let Some(broker) = &local {
+        if broker.broker_state == HostBrokerState::Down {
             let request = Request::Move { partition: args.partition.clone(), to: args.to.clone().unwrap_or_default() };
             return PlanRun::new(context, request, &args.answers, args.json, out).run();
         }
-        Some(broker) if let Some(refusal) = offline_refusal(&broker, &args.partition) => {
+        if let Some(refusal) = offline_refusal(broker, &args.partition) {
             return Err(refusal);
         }
-        broker => broker.map(|broker| broker.broker_state),
-    };
-    let live = BlockingClient::new(context).map_err(|error| {
+    }
+    // The state of this host's broker may explain a failed connection better than the client's error does.
+    let broker_state = local.map(|broker| broker.broker_state);
+    let cluster = BlockingClient::new(context).map_err(|error| {
         let to = args.to.as_deref().unwrap_or_default();
-        let refusal = broker_state.and_then(|broker_state| no_listener_refusal(&broker_state, &args.partition, to));
-        refusal.unwrap_or(error)
+        broker_state.and_then(|state| no_listener_refusal(&state, &args.partition, to)).unwrap_or(error)
     })?;
     let request = AdminRequest::Move {
         partition: args.partition.clone(),
-        broker: live.broker(args.broker)?,
+        broker: cluster.target_broker(args.broker)?,
         to: args.to.clone(),
     };
-    run_request(context, &live, &request, &args.answers, args.json, out)
+    run_admin_request(context, &cluster, &request, &args.answers, args.json, out)
 }

@@ -11,26 +11,26 @@ use std::time::{Duration, Instant};
 
 use clap::{Args as ClapArgs, ValueEnum};
 
-use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
+use crate::check::report::{BrokerState, HostReport, ReportStage, StartRisk};
 use crate::check::verdict::StartVerdict;
 use crate::cli::args::ApplyArgs;
-use crate::cli::args::value::parse_seconds;
-use crate::cli::output::{Style, flush_keeping, next_command};
+use crate::cli::args::value::parse_seconds_or_duration;
+use crate::cli::output::{self, Style, flush_and_reserve, next_command};
 use crate::cli::plan_run::PlanRun;
-use crate::cli::planning::{follow, only_candidate_with_notes};
+use crate::cli::planning::{only_candidate_with_warnings, wait_for_draft_plan};
 use crate::cli::report::findings::{
-    layout, verdict_style, worst_style, write_account, write_diagnoses, write_filled_volume, write_findings,
-    write_last_stop, write_next_step, write_provenance, write_route, write_verdict,
+    finding_layout, verdict_style, worst_style, write_diagnoses, write_filled_volume, write_findings, write_last_stop,
+    write_loss_account, write_next_step, write_provenance, write_route, write_verdict,
 };
-use crate::cli::report::{JsonReport, Report as _, Summary, SummaryAdvice};
+use crate::cli::report::{JsonReport, Report as _, RunSummary, SummaryAdvice};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::host::{Host, HostAccess, Network, SearchResult};
+use crate::host::{Host, HostAccess, NetworkAccess, SearchResult};
 use crate::log::Severity;
-use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, FailPolicy, check, exit_of};
+use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, FailPolicy, check, exit_for_problems};
 use crate::ops::next_step::Proposal;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
-use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
+use crate::ops::preflight::stop::{FailedDirCheck, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError, service};
 use crate::plan::preflight::{Problem, ProblemKind, StopVerdict};
 use crate::present::broker_verdict::{health_headline, start_headline};
@@ -78,7 +78,7 @@ pub(crate) struct PreflightArgs {
     #[arg(long, conflicts_with_all = ["fix", "apply", "failed"])]
     pub stop: bool,
     /// The time until the broker is killed, if no systemd unit gives it (terminationGracePeriodSeconds, docker stop -t)
-    #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, requires = "stop")]
+    #[arg(long, value_name = "SECONDS", value_parser = parse_seconds_or_duration, requires = "stop")]
     pub grace: Option<u64>,
     /// For this failed log dir, show which partitions have no other copy, and what to do before and after startup
     #[arg(long, value_name = "DIR", conflicts_with_all = ["fix", "apply"])]
@@ -105,7 +105,7 @@ pub(crate) enum FailOn {
 }
 
 /// Returns the text that replaces the verdict for a running broker, unless that verdict is DO NOT START.
-fn running_text() -> String {
+fn running_broker_text() -> String {
     format!(
         "The broker is running, and preflight checks a stopped one. Use {} for its health, \
     or {} before you stop it. Anything below is about its next startup.",
@@ -125,35 +125,38 @@ const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
 
 pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut run = PlanRun::new(context, Request::Fix, &args.answers, args.json, out);
-    if let Some(exit) = run.begin()? {
+    if let Some(exit) = run.check_and_apply_stored()? {
         return Ok(exit);
     }
     let depth = if args.structure || wants_plan(args) { CheckDepth::Structure } else { CheckDepth::Batches };
-    let access = match depth {
-        // These two checks need the metadata log even while the broker is running. It is small.
-        _ if args.stop => HostAccess::METADATA,
-        _ if args.failed.is_some() => HostAccess { network: Network::Peers, ..HostAccess::METADATA },
-        CheckDepth::Structure => HostAccess::PREFLIGHT_STRUCTURE,
-        CheckDepth::Batches => HostAccess::PREFLIGHT,
+    // `--stop` and `--failed` need the metadata log even while the broker is running. It is small.
+    let access = if args.stop {
+        HostAccess::METADATA
+    } else if args.failed.is_some() {
+        HostAccess { network: NetworkAccess::Peers, ..HostAccess::METADATA }
+    } else if matches!(depth, CheckDepth::Structure) {
+        HostAccess::PREFLIGHT_STRUCTURE
+    } else {
+        HostAccess::PREFLIGHT
     };
-    let candidate = only_candidate_with_notes(SearchResult::to_check(context)?)?;
+    let candidate = only_candidate_with_warnings(SearchResult::find_leniently(context)?)?;
     let host = Host::open_in_any_state(context, candidate, access)?;
     if wants_plan(args) {
         check_stopped(&host)?;
     }
-
     if args.stop {
         let report = check_shutdown(context, &host, args.grace);
         let style =
             if report.verdict == StopVerdict::WithCare { Style::Warning } else { worst_style(&report.problems) };
-        let checked = stop::FailedDirCheck { headline: report.headline(), problems: report.problems };
-        return write_checked(&mut run, &host, &checked, style, Occasion::Shutdown);
+        let headline = report.headline();
+        return write_stop_or_failed_check(&mut run, &host, &headline, &report.problems, style, Occasion::Shutdown);
     }
     if let Some(dir) = &args.failed {
-        let checked = check_failed_dir(&host, dir)?;
-        return write_checked(&mut run, &host, &checked, worst_style(&checked.problems), Occasion::FailedDisk);
+        let FailedDirCheck { headline, problems } = check_failed_dir(&host, dir)?;
+        let style = worst_style(&problems);
+        return write_stop_or_failed_check(&mut run, &host, &headline, &problems, style, Occasion::FailedDisk);
     }
-    start(&mut run, &host, depth, args)
+    check_start(&mut run, &host, depth, args)
 }
 
 fn wants_plan(args: &PreflightArgs) -> bool {
@@ -161,27 +164,25 @@ fn wants_plan(args: &PreflightArgs) -> bool {
 }
 
 /// Checks whether the broker can be started, and plans the repairs on request.
-fn start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &PreflightArgs) -> Result<Exit, OpError> {
+fn check_start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &PreflightArgs) -> Result<Exit, OpError> {
     let context = run.context;
-    let reading = depth.reading(host);
-
-    let line = host.run_line(context, "preflight", reading);
+    let run_line = host.run_line(context, "preflight", depth.reading(host));
     if run.json {
-        JsonReport::new(run.out).run(&line)?;
+        JsonReport::new(run.out).run(&run_line)?;
     }
-    let mut printer = Printer { run, wants_step: !wants_plan(args), early_step: None, start_risk: None };
+    let mut printer = CheckPrinter { run, wants_step: !wants_plan(args), early_note: None, start_risk: None };
     let CheckedHost { report, by_rules, proposal, .. } = check(host, depth, &mut printer)?;
     if !run.json {
-        write_account(run.out, &report.loss)?;
-        run.print_skipped(&report.saved_scan)?;
-        let settings = &context.settings;
-        if settings.config.is_none() && settings.log_dirs.is_none() && !crate::cli::output::verbose() {
+        write_loss_account(run.out, &report.loss)?;
+        run.print_saved_scan_use(&report.saved_scan)?;
+        let is_broker_named = context.settings.config_file.is_some() || context.settings.log_dirs.is_some();
+        if !is_broker_named && !output::verbose() {
             writeln!(run.out, "\nChecked: {}", printable(&host.candidate.label()))?;
         }
-        write_provenance(run.out, &line)?;
+        write_provenance(run.out, &run_line)?;
     }
     if wants_plan(args) {
-        return fix(run, host, &by_rules);
+        return plan_repairs(run, host, &by_rules);
     }
     let policy = match args.fail_on {
         None => FailPolicy::Findings,
@@ -191,44 +192,45 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &Preflight
     let exit = policy.exit(&report, depth);
     let next = proposal.unwrap_or(Proposal::NOTHING);
     if run.json {
-        let mut advice = SummaryAdvice::of_report(&report, &next);
+        let mut advice = SummaryAdvice::from_report(&report, &next);
         advice.set_verdict(&report);
-        JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
+        JsonReport::new(run.out).end_without_plan(&RunSummary { exit, advice, ..RunSummary::empty() })?;
     } else {
         write_route(run.out, &next)?;
-        write_next_step(run.out, &next.shown)?;
+        write_next_step(run.out, &next.next_step)?;
     }
     Ok(exit)
 }
 
 /// Prints each part of a report as soon as it is known.
-struct Printer<'a, 'r> {
+struct CheckPrinter<'a, 'r> {
     run: &'a mut PlanRun<'r>,
+    /// Whether the check chooses a next step. With `--fix`, the plan takes its place.
     wants_step: bool,
     /// The note about a step that need not wait for the scan.
-    early_step: Option<String>,
+    early_note: Option<String>,
     start_risk: Option<StartRisk>,
 }
 
-impl Observer for Printer<'_, '_> {
+impl Observer for CheckPrinter<'_, '_> {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, |line| self.run.progress_line(line))
+        wait_for_draft_plan(handle, |line| self.run.print_progress(line))
     }
 }
 
-impl CheckObserver for Printer<'_, '_> {
+impl CheckObserver for CheckPrinter<'_, '_> {
     /// Waits for the scan. If that takes long, it first prints a step that need not wait, or the risk of starting now.
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        if let Some(note) = self.early_step.take()
-            && outlasts(&handle, EARLY_STEP_DELAY)
+        if let Some(note) = self.early_note.take()
+            && is_running_after(&handle, EARLY_STEP_DELAY)
         {
-            self.run.note(&printable(&note))?;
-            flush_keeping(self.run.out, 0)?;
+            self.run.print_note(&printable(&note))?;
+            flush_and_reserve(self.run.out, 0)?;
         } else if let Some(risk) = self.start_risk
-            && outlasts(&handle, EARLY_STEP_DELAY)
+            && is_running_after(&handle, EARLY_STEP_DELAY)
         {
             // The risk goes to standard error like the progress, because it is no part of the result.
-            crate::cli::output::note(risk.text());
+            output::note(risk.text());
         }
         self.follow(handle)
     }
@@ -239,34 +241,37 @@ impl CheckObserver for Printer<'_, '_> {
         let report = &partial.report;
         self.start_risk = report.start_risk;
         match (report.stage, &partial.proposal) {
-            (Stage::Rules, None) => write_json(self.run, &report.problems)?,
-            (Stage::Rules, Some(proposal)) => self.early_step = early_step(report, &proposal.shown),
-            _ => write_report(self.run, partial)?,
+            (ReportStage::RulesOnly, None) => write_problems_if_json(self.run, &report.problems)?,
+            (ReportStage::RulesOnly, Some(proposal)) => self.early_note = early_step_note(report, &proposal.next_step),
+            _ => write_verdict_and_problems(self.run, partial)?,
         }
         let has_table = !self.wants_step || !report.loss.entries.is_empty();
-        let has_route = self.wants_step && report.broker == BrokerState::Stopped && report.serious().next().is_some();
-        let kept = CLOSING_LINES + if has_table { TABLE_LINES } else { 0 } + if has_route { ROUTE_LINES } else { 0 };
-        Ok(flush_keeping(self.run.out, kept)?)
+        let has_route =
+            self.wants_step && report.broker == BrokerState::Stopped && report.serious_problems().next().is_some();
+        let reserved_lines =
+            CLOSING_LINES + if has_table { TABLE_LINES } else { 0 } + if has_route { ROUTE_LINES } else { 0 };
+        Ok(flush_and_reserve(self.run.out, reserved_lines)?)
     }
 
     fn on_late(&mut self, problems: &[Problem]) -> Result<(), OpError> {
         if self.run.json {
-            return write_json(self.run, problems);
+            return write_problems_if_json(self.run, problems);
         }
-        Ok(write_findings(self.run.out, problems, Occasion::Startup, layout())?)
+        Ok(write_findings(self.run.out, problems, Occasion::Startup, finding_layout())?)
     }
 
     fn wants_step(&self) -> bool {
         self.wants_step
     }
 
+    /// Asks for the whole route. The set has the topics whose records the route must not delete, which here is none.
     fn wants_outline(&self) -> Option<BTreeSet<String>> {
         Some(BTreeSet::new())
     }
 }
 
 /// Waits for at most `time`, and returns whether the scan is still running.
-fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
+fn is_running_after(handle: &PlanHandle, time: Duration) -> bool {
     let start = Instant::now();
     while let Some(left) = time.checked_sub(start.elapsed()) {
         if let Err(RecvTimeoutError::Disconnected) = handle.events().recv_timeout(left) {
@@ -277,37 +282,34 @@ fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
 }
 
 /// Returns the note that tells the operator to take `step` now, instead of waiting for the scan.
-fn early_step(report: &HostReport, step: &NextStep) -> Option<String> {
-    let verdict = report.verdict().map(|_| start_headline(report) + " ");
-    let command = step.command().map(|command| format!(" Stop the scan with Ctrl-C, and run: {command}"));
-    Some(format!(
-        "{}This step need not wait for the scan: {}{}",
-        verdict.unwrap_or_default(),
-        step.text()?,
-        command.unwrap_or_default()
-    ))
+fn early_step_note(report: &HostReport, step: &NextStep) -> Option<String> {
+    let verdict = report.verdict().map_or_default(|_| start_headline(report) + " ");
+    let command = step.command().map_or_default(|command| format!(" Stop the scan with Ctrl-C, and run: {command}"));
+    Some(format!("{verdict}This step need not wait for the scan: {}{command}", step.text()?))
 }
 
 /// Prints the verdict, and the problems that have not been printed yet.
-fn write_report(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpError> {
+fn write_verdict_and_problems(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpError> {
     let report = &checked.report;
     let verdict = report.assessment.verdict;
     let mut listed = report.problems.clone();
+    // The "own lock" is the warning that the running broker has locked its log dirs.
     let is_running = listed.iter().any(|problem| report.is_own_lock(problem));
     let (style, headline) = if is_running && verdict != StartVerdict::DoNotStart {
         listed.retain(|problem| !report.is_own_lock(problem));
-        (Style::Plain, running_text())
+        (Style::Plain, running_broker_text())
     } else {
         (verdict_style(verdict), start_headline(report))
     };
     if run.json {
-        run.note(&printable(&headline))?;
-
+        run.print_note(&printable(&headline))?;
+        // `on_partial` has already printed what the rules found. `ProblemKind::Log` marks the findings of the scan.
         listed.retain(|problem| problem.kind == ProblemKind::Log || !checked.by_rules.contains(problem));
-        return write_json(run, &listed);
+        return write_problems_if_json(run, &listed);
     }
-    listed.extend_from_slice(&report.skipped);
-    match report.notable_health() {
+    listed.extend_from_slice(&report.skipped_checks);
+    match report.health_if_problem() {
+        // A broker that must be stopped makes the verdict on its next start secondary.
         Some(health) if health_step(health).kind.is_stop() => {
             write_verdict(run.out, Style::Danger, &health_headline(health))?;
         }
@@ -321,24 +323,24 @@ fn write_report(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpEr
     write_filled_volume(run.out, report)?;
     write_last_stop(run.out, report.last_stop.as_ref())?;
     write_diagnoses(run.out, report, checked.next_step())?;
-    Ok(write_findings(run.out, &listed, Occasion::Startup, layout())?)
+    Ok(write_findings(run.out, &listed, Occasion::Startup, finding_layout())?)
 }
 
 /// Prints the result of `--stop` or `--failed`. Their notes are part of the answer, so none is hidden.
-fn write_checked(
+fn write_stop_or_failed_check(
     run: &mut PlanRun<'_>,
     host: &Host,
-    checked: &stop::FailedDirCheck,
+    headline: &str,
+    problems: &[Problem],
     style: Style,
     occasion: Occasion,
 ) -> Result<Exit, OpError> {
-    let stop::FailedDirCheck { headline, problems } = checked;
-    let line = host.run_line(run.context, "preflight", Reading::Structure);
-    let exit = exit_of(problems);
+    let run_line = host.run_line(run.context, "preflight", Reading::Structure);
+    let exit = exit_for_problems(problems);
     if run.json {
-        JsonReport::new(run.out).run(&line)?;
-        write_json(run, problems)?;
-        run.note(&printable(headline))?;
+        JsonReport::new(run.out).run(&run_line)?;
+        write_problems_if_json(run, problems)?;
+        run.print_note(&printable(headline))?;
         JsonReport::new(run.out).end_with_headline(exit, headline)?;
     } else {
         write_verdict(run.out, style, headline)?;
@@ -350,30 +352,28 @@ fn write_checked(
             writeln!(run.out)?;
             next_command(run.out, "When the broker may stop, this command stops it:", stop)?;
         }
-        write_provenance(run.out, &line)?;
+        write_provenance(run.out, &run_line)?;
     }
     Ok(exit)
 }
 
-/// With `--json`, prints the problems as soon as they are known.
-fn write_json(run: &mut PlanRun<'_>, problems: &[Problem]) -> Result<(), OpError> {
+fn write_problems_if_json(run: &mut PlanRun<'_>, problems: &[Problem]) -> Result<(), OpError> {
     if run.json {
         problems.iter().try_for_each(|problem| JsonReport::new(run.out).problem(problem))?;
     }
     Ok(())
 }
 
-/// Plans the repairs, and applies them on request.
-fn fix(run: &mut PlanRun<'_>, host: &Host, problems: &[Problem]) -> Result<Exit, OpError> {
-    let remains = |problem: &&Problem| problem.finding.severity > Severity::Routine && problem.fixes.is_empty();
-    run.unfixed_problems = problems.iter().filter(remains).count();
+fn plan_repairs(run: &mut PlanRun<'_>, host: &Host, problems: &[Problem]) -> Result<Exit, OpError> {
+    let has_no_fix = |problem: &&Problem| problem.finding.severity > Severity::Routine && problem.fixes.is_empty();
+    run.unfixed_problems = problems.iter().filter(has_no_fix).count();
     if !run.json {
         writeln!(run.out)?;
     }
     let exit = run.plan_and_show(host)?;
     if run.unfixed_problems > 0 {
         let problems = plural(run.unfixed_problems as u64, "problem", "problems");
-        run.note(&format!("The plan does not repair {problems}. Follow the steps in the list above."))?;
+        run.print_note(&format!("The plan does not repair {problems}. Follow the steps in the list above."))?;
     }
     Ok(exit)
 }

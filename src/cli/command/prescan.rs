@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 
 use crate::cli::output::warn;
-use crate::cli::planning::only_candidate_with_notes;
+use crate::cli::planning::only_candidate_with_warnings;
 use crate::cli::report::JsonReport;
 use crate::cli::signals::StopSignal;
 use crate::format::argument::parse_duration_ms;
@@ -58,23 +58,27 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 pub(in crate::cli) fn prescan(context: &Context, args: &PrescanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let stop = StopSignal::on_signals();
+    let stop = StopSignal::catch_signals();
+    // Choose the host's only broker if its other nodes are dedicated controllers, which have no partitions.
     let context = &without_controllers(context);
-    let candidate = only_candidate_with_notes(find_candidates(context)?)?;
+    let candidate = only_candidate_with_warnings(find_candidates(context)?)?;
     if let Some(warning) = state_dir_warning(&context.state_dir()?.value) {
         warn(warning);
     }
-    let mut reported = Vec::new();
-    let mut print = |pass: PassReport| {
-        for problem in pass.problems.iter().filter(|problem| !reported.contains(*problem)) {
+    let mut previous_problems = Vec::new();
+    let mut print_pass = |pass: PassReport| {
+        for problem in pass.problems.iter().filter(|problem| !previous_problems.contains(*problem)) {
             warn(&problem.text);
         }
-        let written =
-            if args.json { JsonReport::new(out).line_of("pass", &pass) } else { writeln!(out, "{}", pass.text()) };
+        let written = if args.json {
+            JsonReport::new(out).write_line_of_kind("pass", &pass)
+        } else {
+            writeln!(out, "{}", pass.text())
+        };
         // The scans matter more than their log, whose volume may be full.
         let _ = written.and_then(|()| out.flush());
-        reported = pass.problems;
+        previous_problems = pass.problems;
     };
-    run_prescan(context, candidate, args.interval, stop.flag(), &mut print)?;
+    run_prescan(context, candidate, args.interval, stop.flag(), &mut print_pass)?;
     Ok(Exit::Ok)
 }

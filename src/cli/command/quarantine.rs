@@ -1,4 +1,5 @@
-//! `quarantine`: lists and deletes the backups of applied plans, and saves deleted segments.
+//! `quarantine`: lists and deletes the backups of applied plans, and saves deleted segments. The *quarantine* is the
+//! directory in which a plan keeps what it truncates, replaces or deletes, for `undo`.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -8,14 +9,14 @@ use nix::sys::signal::{SigSet, Signal};
 use serde::Serialize;
 
 use crate::cli::args::GlobalArgs;
-use crate::cli::args::value::{HashPrefix, parse_duration, parse_hash};
-use crate::cli::confirm::{self, check_answer};
-use crate::cli::output::{self, Align, Table, name_some, paragraph};
+use crate::cli::args::value::{HashPrefix, parse_duration_s, parse_hash};
+use crate::cli::confirm::{self, check_can_ask};
+use crate::cli::output::{self, Align, Table, abridged_list, paragraph};
 use crate::cli::report::JsonReport;
-use crate::cli::report::findings::write_next;
+use crate::cli::report::findings::write_next_command;
 use crate::disk::DeletedSegment;
-use crate::engine::{JobOutcome, PlanBackup, UndoOrder, purge_backup, undo_order};
-use crate::ops::deleted::save::save;
+use crate::engine::{FirstUndos, JobOutcome, QuarantineEntry, find_first_undos, purge_backup};
+use crate::ops::deleted::save::{SavedSegments, save};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::{backups, location_options, undo_command};
 use crate::ops::{Context, Exit, OpError, clock};
@@ -97,7 +98,7 @@ pub(crate) struct LsArgs {
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct PurgeArgs {
     /// Delete only backups older than this, such as 30d, 12h or 90m
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration_s)]
     pub older_than: Option<u64>,
     /// Delete only this plan's backup (8 or more hex digits of its hash)
     #[arg(long, value_name = "HASH", value_parser = parse_hash)]
@@ -121,10 +122,10 @@ pub(in crate::cli) fn quarantine(
     global: &GlobalArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let plain = || Context::read(global, SettingFlags::default());
+    let read_context = || Context::read(global, SettingFlags::default());
     match action {
-        QuarantineCommand::Ls(args) => quarantine_ls(&plain()?, args, out),
-        QuarantineCommand::Purge(args) => quarantine_purge(&plain()?, args, out),
+        QuarantineCommand::Ls(args) => quarantine_ls(&read_context()?, args, out),
+        QuarantineCommand::Purge(args) => quarantine_purge(&read_context()?, args, out),
         QuarantineCommand::Save(args) => {
             let flags =
                 SettingFlags { quarantine: args.quarantine.clone(), rate: args.rate, ..SettingFlags::default() };
@@ -135,43 +136,44 @@ pub(in crate::cli) fn quarantine(
 
 pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
-    let plans = backups::select(context, None, None)?;
-    let order = undo_order(state_dir, &plans);
+    // No filter by hash or by age.
+    let plans = backups::select_backups(context, None, None)?;
+    let blockers = find_first_undos(state_dir, &plans);
     if args.json {
         let mut report = JsonReport::new(out);
-        for kept in &plans {
-            let line = BackupLine { undo_first: order.get(&kept.plan).cloned(), ..line(context, kept, false) };
-            report.line_of("kept", &line)?;
+        for backup in &plans {
+            let line = BackupLine { undo_first: blockers.get(&backup.id).cloned(), ..backup_line(context, backup) };
+            report.write_line_of_kind("kept", &line)?;
         }
         return Ok(Exit::Ok);
     }
-    let Some(newest) = plans.last() else {
+    let Some(oldest) = plans.first() else {
         paragraph(out, 0, format!("The plans in {} have no backups.", state_dir.display()))?;
         return Ok(Exit::Ok);
     };
     writeln!(out, "The quarantine holds {}.\n", total_text(&plans))?;
-    write_table(context, &plans, &order, out)?;
+    write_table(context, &plans, &blockers, out)?;
     writeln!(out)?;
-    if let Some(kept) = plans.iter().rfind(|kept| kept.why_not.is_none()) {
-        writeln!(out, "To undo a plan:     {}", output::command(undo_command(context, &kept.plan)))?;
+    if let Some(backup) = plans.iter().rfind(|backup| backup.undo_blocker.is_none()) {
+        writeln!(out, "To undo a plan:     {}", output::command(undo_command(context, &backup.id)))?;
     }
-    let oldest = short_hash(&plans.first().unwrap_or(newest).plan);
-    let purge = CommandLine::quarantine_purge().plan(oldest).with(&location_options(context)).to_string();
+    let purge =
+        CommandLine::quarantine_purge().plan(short_hash(&oldest.id)).with(&location_options(context)).to_string();
     writeln!(out, "To delete a backup: {}", output::command(purge))?;
     Ok(Exit::Ok)
 }
 
 fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if !args.dry_run {
-        let yes_to_all = if args.yes_to_all { context.settings.policy.forbids_yes_to_all() } else { None };
-        check_may_change(context, "quarantine purge", yes_to_all)?;
+        let policy_refusal = if args.yes_to_all { context.settings.policy.forbids_yes_to_all() } else { None };
+        check_may_change(context, "quarantine purge", policy_refusal)?;
         if !args.yes_to_all {
-            check_answer()?;
+            check_can_ask()?;
         }
     }
     let state_dir = &context.state_dir()?.value;
     let prefix = args.plan.as_ref().map(|hash| hash.0.as_str());
-    let plans = backups::select(context, prefix, args.older_than)?;
+    let plans = backups::select_backups(context, prefix, args.older_than)?;
     if plans.is_empty() {
         if !args.json {
             writeln!(out, "Nothing to purge: no backup is that old.")?;
@@ -186,8 +188,8 @@ fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) ->
     }
     if args.dry_run {
         if args.json {
-            for kept in &plans {
-                JsonReport::new(out).line_of("kept", &line(context, kept, false))?;
+            for backup in &plans {
+                JsonReport::new(out).write_line_of_kind("kept", &backup_line(context, backup))?;
             }
         } else {
             writeln!(out, "Nothing was deleted. To delete, replace --dry-run with --apply.")?;
@@ -196,20 +198,21 @@ fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) ->
     }
     if !args.yes_to_all {
         out.flush()?;
-        let size = bytes(plans.iter().map(PlanBackup::data_bytes).sum());
-        let question = output::lines([
+        let size = bytes(plans.iter().map(QuarantineEntry::data_bytes).sum());
+        let question = output::join_lines([
             "Without its backup, a plan cannot be undone.",
             &format!("Type \"{size}\" to delete {total}: "),
         ]);
-        // The sum of the file lengths is accepted too, because scripts compute the phrase from `bytes` in `--json`.
-        let lengths = bytes(plans.iter().map(|kept| kept.bytes).sum());
-        confirm::ask_for_any(&question, &[&size, &lengths])?;
+        // `size` leaves out holes and indexes. The full size is accepted too, because scripts take it from `--json`.
+        let lengths = bytes(plans.iter().map(|backup| backup.bytes).sum());
+        confirm::ask_for_phrase(&question, &[&size, &lengths])?;
     }
-    let who = context.who();
-    for kept in &plans {
-        purge_backup(state_dir, kept, &who, clock::now(), &context.settings.policy)?;
+    let who = context.audit_identity();
+    for backup in &plans {
+        purge_backup(state_dir, backup, &who, clock::now(), &context.settings.policy)?;
         if args.json {
-            JsonReport::new(out).line_of("kept", &line(context, kept, true))?;
+            let line = BackupLine { can_undo: false, purged: true, ..backup_line(context, backup) };
+            JsonReport::new(out).write_line_of_kind("kept", &line)?;
         }
     }
     if !args.json {
@@ -228,8 +231,7 @@ fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> R
         }
     })?;
     let exit = if saved.failures.is_empty() { Exit::Ok } else { Exit::Failed };
-    let partitions = saved.segments.iter().filter_map(|segment| segment.dir_name().partition().cloned());
-    let topics: BTreeSet<_> = partitions.map(|partition| partition.topic).collect();
+    let topics: BTreeSet<_> = saved.segments.iter().filter_map(topic_of).collect();
     let size: u64 = saved.segments.iter().map(|segment| segment.stat.len).sum();
     if args.json {
         let line = serde_json::json!({
@@ -246,52 +248,60 @@ fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> R
     let count = plural(saved.segments.len() as u64, "segment", "segments");
     let names = topic_list(topics.iter().map(String::as_str));
     paragraph(out, 0, format!("Saved {count} ({}) of {names}.", bytes(size)))?;
-    let topic_of = |segment: &DeletedSegment| segment.dir_name().partition().map(|partition| partition.topic.clone());
+    write_steps_after_save(context, &saved, out)?;
+    Ok(exit)
+}
+
+fn topic_of(segment: &DeletedSegment) -> Option<String> {
+    segment.dir_name().partition().map(|partition| partition.topic.clone())
+}
+
+/// Says what to do with the saved segments: to copy them back, or to export their records.
+fn write_steps_after_save(context: &Context, saved: &SavedSegments, out: &mut dyn Write) -> io::Result<()> {
     // A `removed` segment was unlinked while the broker still serves it. Kafka itself has `deleted` the others.
     let (removed, deleted): (Vec<_>, Vec<_>) = saved.segments.iter().partition(|segment| segment.is_served());
     let removed: BTreeSet<_> = removed.into_iter().filter_map(topic_of).collect();
     if !removed.is_empty() {
         let names = topic_list(removed.iter().map(String::as_str));
-        let options = location_options(context);
         let text = format!(
-            "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. This then prints the command: {}",
-            CommandLine::preflight().with(&options)
+            "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. \
+             This then prints the command: {}",
+            CommandLine::preflight().with(&location_options(context))
         );
         paragraph(out, 0, text)?;
     }
-    let Some(largest) = deleted.into_iter().max_by_key(|segment| segment.stat.len).and_then(topic_of) else {
-        write_next(out, context, "Check whether the broker may stop now:", CommandLine::status())?;
-        return Ok(exit);
+    let Some(largest_topic) = deleted.into_iter().max_by_key(|segment| segment.stat.len).and_then(topic_of) else {
+        return write_next_command(out, context, "Check whether the broker may stop now:", CommandLine::status());
     };
-    let topic = shell::name_argument(&largest);
+    let topic = shell::name_argument(&largest_topic);
     writeln!(out)?;
     let text = "Repeat this on the other brokers now. Then export each topic:";
-    output::next_command(out, text, CommandLine::export().from(&saved.dir).target(topic).to_string())?;
-    Ok(exit)
+    output::next_command(out, text, CommandLine::export().from(&saved.dir).target(topic).to_string())
 }
 
-fn line(context: &Context, kept: &PlanBackup, purged: bool) -> BackupLine {
+fn backup_line(context: &Context, backup: &QuarantineEntry) -> BackupLine {
     BackupLine {
-        plan: kept.plan.clone(),
-        at: kept.at.rfc3339(),
-        age_s: backups::age_seconds(context, kept),
-        who: kept.who.to_string(),
-        dir: kept.dir.display().to_string(),
-        bytes: kept.bytes,
-        files: kept.files,
-        partitions: kept.partitions.clone(),
-        state: state(kept),
-        can_undo: kept.why_not.is_none() && !purged,
-        why_not: kept.why_not.clone(),
+        plan: backup.id.clone(),
+        at: backup.created_at.rfc3339(),
+        age_s: backups::age_seconds(context, backup),
+        who: backup.who.to_string(),
+        dir: backup.dir.display().to_string(),
+        bytes: backup.bytes,
+        files: backup.file_count,
+        partitions: backup.partitions.clone(),
+        state: job_state(backup),
+        can_undo: backup.undo_blocker.is_none(),
+        why_not: backup.undo_blocker.clone(),
         undo_first: None,
-        purged,
+        purged: false,
     }
 }
 
-fn state(kept: &PlanBackup) -> &'static str {
-    match &kept.ended {
+fn job_state(backup: &QuarantineEntry) -> &'static str {
+    match &backup.outcome {
         None => "killed",
         Some(JobOutcome::Done) => "done",
+        // The plan was applied, but has left some partitions unchanged.
         Some(JobOutcome::DoneButLeft { .. }) => "done_but_left",
         Some(JobOutcome::Stopped) => "stopped",
         Some(JobOutcome::Failed { .. }) => "failed",
@@ -300,12 +310,18 @@ fn state(kept: &PlanBackup) -> &'static str {
 }
 
 /// Returns the number and the size of backups: `2 backups (1.20 MiB)`.
-fn total_text(plans: &[PlanBackup]) -> String {
-    let size = bytes(plans.iter().map(PlanBackup::data_bytes).sum());
+fn total_text(plans: &[QuarantineEntry]) -> String {
+    let size = bytes(plans.iter().map(QuarantineEntry::data_bytes).sum());
     format!("{} ({size})", plural(plans.len() as u64, "backup", "backups"))
 }
 
-fn write_table(context: &Context, plans: &[PlanBackup], order: &UndoOrder, out: &mut dyn Write) -> io::Result<()> {
+/// Writes the backups. `blockers` names the later plan that must be undone before each blocked one.
+fn write_table(
+    context: &Context,
+    plans: &[QuarantineEntry],
+    blockers: &FirstUndos,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let mut table = Table::new(&[
         ("PLAN", Align::Left),
         ("APPLIED", Align::Left),
@@ -313,21 +329,21 @@ fn write_table(context: &Context, plans: &[PlanBackup], order: &UndoOrder, out: 
         ("SIZE", Align::Right),
         ("PARTITIONS", Align::Left),
     ]);
-    for kept in plans {
+    for backup in plans {
         table.row(vec![
-            short_hash(&kept.plan).to_owned(),
-            age(kept.at, context.now),
-            kept.who.to_string(),
-            bytes(kept.data_bytes()),
-            name_some(&kept.partitions, MAX_NAMES),
+            short_hash(&backup.id).to_owned(),
+            age(backup.created_at, context.now),
+            backup.who.to_string(),
+            bytes(backup.data_bytes()),
+            abridged_list(&backup.partitions, MAX_NAMES),
         ]);
-        if !matches!(kept.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })) {
-            table.under(format!("  The job did not finish ({}).", state(kept)));
+        if !matches!(backup.outcome, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })) {
+            table.line_under_row(format!("  The job did not finish ({}).", job_state(backup)));
         }
-        if let Some(first) = order.get(&kept.plan) {
-            table.under(format!("  To undo it, {}.", undo_first_text(first)));
-        } else if let Some(why) = &kept.why_not {
-            table.under(with_period(&format!("  Cannot be undone: {why}")));
+        if let Some(first) = blockers.get(&backup.id) {
+            table.line_under_row(format!("  To undo it, {}.", undo_first_text(first)));
+        } else if let Some(why) = &backup.undo_blocker {
+            table.line_under_row(with_period(&format!("  Cannot be undone: {why}")));
         }
     }
     table.write(out)

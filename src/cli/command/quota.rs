@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
@@ -52,7 +52,7 @@ pub(crate) struct QuotaArgs {
 }
 
 pub(in crate::cli) fn quota(context: &Context, args: &QuotaArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let live = BlockingClient::new(context)?;
+    let cluster = BlockingClient::new(context)?;
     let client_id = args.client_id.clone();
     let request = match args.producer_rate {
         Some(rate) => AdminRequest::Quota { client_id, cap: QuotaLimit::Rate(rate) },
@@ -60,5 +60,5 @@ pub(in crate::cli) fn quota(context: &Context, args: &QuotaArgs, out: &mut dyn W
         None if args.restore => AdminRequest::Quota { client_id, cap: QuotaLimit::Restore },
         None => AdminRequest::Quota { client_id, cap: QuotaLimit::None },
     };
-    run_request(context, &live, &request, &args.answers, args.json, out)
+    run_admin_request(context, &cluster, &request, &args.answers, args.json, out)
 }

@@ -10,13 +10,13 @@ use clap::Args as ClapArgs;
 use crate::cli::args::value::{parse_decision, parse_partition, parse_topic_or_partition};
 use crate::cli::args::{ApplyArgs, HandOverArg};
 use crate::cli::plan_run::{PlanRun, run_unattended};
-use crate::cli::report::{JsonReport, Summary};
+use crate::cli::report::{JsonReport, RunSummary};
 use crate::host::names;
 use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
 use crate::ops::state_dir::with_spare_dir;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
-use crate::present::offline::request::{RecoverRequest, Request, Rest};
+use crate::present::offline::request::{RecoverRequest, Request, UnnamedPartitions};
 use crate::settings::QuarantineSetting;
 use crate::terms::TopicPartition;
 
@@ -85,25 +85,26 @@ pub(crate) struct RecoverArgs {
 
 pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // `--decide rest=best` is parsed as `OnLoss::Ask`. The other values name a partition and its repair.
-    let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, choice)| *choice == OnLoss::Ask);
-    if args.like_kafka && !rest.is_empty() {
+    let is_rest_best = args.decide.iter().any(|(_, choice)| *choice == OnLoss::Ask);
+    if args.like_kafka && is_rest_best {
         return Err(OpError::usage("--decide rest=best cannot be combined with --like-kafka")
             .hint("Both choose for the remaining partitions. Leave out one of them."));
     }
+    // Choose the host's only broker if its other nodes are dedicated controllers, which have no partitions.
     let context = &without_controllers(context);
     if args.before_start && !await_stopped_broker(context)? {
         if args.json {
-            JsonReport::new(out).end(&Summary::empty())?;
+            JsonReport::new(out).end_without_plan(&RunSummary::empty())?;
         } else {
             writeln!(out, "The broker is running, so there is nothing to recover.")?;
         }
         return Ok(Exit::Ok);
     }
     let mut decisions = Vec::new();
-    for (partition, choice) in given {
+    for (partition, choice) in args.decide.iter().filter(|(_, choice)| *choice != OnLoss::Ask).cloned() {
         // A name may stand for a list of partitions that is saved in the state dir.
-        match names::parse_name(&partition.topic) {
-            Some(hash) => decisions.extend(names::load(context, hash)?.into_iter().map(|listed| (listed, choice))),
+        match names::parse_list_name(&partition.topic) {
+            Some(hash) => decisions.extend(names::load_list(context, hash)?.into_iter().map(|listed| (listed, choice))),
             None => decisions.push((partition, choice)),
         }
     }
@@ -111,7 +112,7 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
         hand_over: args.hand_over.map(Into::into),
         partitions: args.partition.clone(),
         decisions,
-        rest: if rest.is_empty() { Rest::Undecided } else { Rest::Best },
+        unnamed: if is_rest_best { UnnamedPartitions::Best } else { UnnamedPartitions::Undecided },
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
         from: args.from.clone(),

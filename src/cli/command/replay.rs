@@ -7,8 +7,8 @@ use clap::Args as ClapArgs;
 
 use crate::cli::args::GlobalArgs;
 use crate::cli::output;
-use crate::cli::report::startup::{StartupText, labelled};
-use crate::dashboard::run::Start;
+use crate::cli::report::startup::{StartupPrinter, write_labelled};
+use crate::dashboard::run::FirstScreen;
 use crate::observe::cluster::HiddenTopics;
 use crate::ops::recording::Recording;
 use crate::ops::startup::follow::Update;
@@ -40,46 +40,47 @@ pub(crate) struct ReplayArgs {
 pub(in crate::cli) fn replay(args: &ReplayArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let recording = Recording::open(&args.file)?;
     if super::dashboard::has_terminal() {
-        return super::dashboard::open_recording(recording, args.speed, Start::default(), global);
+        return super::dashboard::open_recording(recording, args.speed, FirstScreen::default(), global);
     }
-    print(&recording, out)?;
+    print_recording(&recording, out)?;
     Ok(Exit::Ok)
 }
 
-fn print(recording: &Recording, out: &mut dyn Write) -> io::Result<()> {
+fn print_recording(recording: &Recording, out: &mut dyn Write) -> io::Result<()> {
     let zone = jiff::tz::TimeZone::system();
     for line in headline(&recording.header, &recording.facts, &zone) {
         writeln!(out, "{}", output::heading(line))?;
     }
     writeln!(out)?;
-    let mut hidden = HiddenTopics::default();
-    let mut startup = StartupText::new();
+    let mut hidden_topics = HiddenTopics::default();
+    let mut startup = StartupPrinter::new();
     let mut last_end = None;
     for Recorded { at, fact } in &recording.facts {
-        let mut lines = describe(fact, &hidden);
+        let mut lines = describe(fact, &hidden_topics);
         match fact {
             Fact::Boot(report) => {
-                startup.update(out, Update::Polled(report))?;
-                startup.update(out, Update::Progress(report))?;
+                startup.print_update(out, Update::Polled(report))?;
+                startup.print_update(out, Update::Progress(report))?;
+                // Each sample repeats how the startup ended, so only a change is printed.
                 if report.end != last_end {
                     last_end.clone_from(&report.end);
                     let kill = report.kernel_kill.as_ref();
-                    lines.extend(last_end.iter().map(|end| sentence(&progress::ended_by(end, kill))));
+                    lines.extend(last_end.iter().map(|end| sentence(&progress::end_text_with_kill(end, kill))));
                 }
             }
-            Fact::HiddenTopics(now) => hidden.clone_from(now),
+            Fact::HiddenTopics(topics) => hidden_topics.clone_from(topics),
             _ => {}
         }
         for line in lines {
-            labelled(out, output::dim(clock(*at, &zone)), line)?;
+            write_labelled(out, output::dim(clock(*at, &zone)), line)?;
         }
     }
-    if let Some(text) = recording.left_out() {
-        labelled(out, output::warning("Warning"), sentence(&text))?;
+    if let Some(text) = recording.skipped_note() {
+        write_labelled(out, output::warning("Warning"), sentence(&text))?;
     }
     if recording.is_torn {
         let text = "The last line of the recording is incomplete and was skipped.";
-        labelled(out, output::warning("Warning"), text)?;
+        write_labelled(out, output::warning("Warning"), text)?;
     }
     Ok(())
 }

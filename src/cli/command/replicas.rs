@@ -11,9 +11,9 @@ use serde::Serialize;
 
 use crate::check::cluster_facts::ClusterFacts;
 use crate::check::verdict::Urgency;
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
-use crate::cli::args::value::{parse_duration, parse_topic};
+use crate::cli::args::value::{parse_duration_s, parse_topic};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::JsonReport;
 use crate::cli::report::findings::write_next_step;
@@ -21,7 +21,7 @@ use crate::client::Quorum;
 use crate::client::cluster::BrokerNode;
 use crate::context::clock;
 use crate::format::argument::parse_partition;
-use crate::observe::cluster::{ClusterSample, InSyncIn, LagCause, ReplicaRow};
+use crate::observe::cluster::{ClusterSample, InSyncEstimate, LagCause, ReplicaRow};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::next_step::{HIDDEN_TOPICS, after_sample};
 use crate::ops::cluster::replicas::{inspect_replicas, scope_of, stored_replicas, wait_until_in_sync};
@@ -32,7 +32,7 @@ use crate::plan::{AdminRequest, TruncationCause};
 use crate::present::next_step::NextFields;
 use crate::present::partition_text::MAX_NAMES;
 use crate::present::replicas::facts::ReplicaForecast;
-use crate::present::replicas::{self, ReplicaReport, ReplicaTotals, UNKNOWN, ids, state_text};
+use crate::present::replicas::{self, ReplicaReport, ReplicaTotals, UNKNOWN, id_list, totals_text};
 use crate::present::text::{count, duration, offset, plural, recent_age, sentence};
 use crate::route::next_step::NextStep;
 use crate::terms::{Order, Timestamp, TopicPartition};
@@ -78,7 +78,7 @@ pub(crate) struct ReplicasArgs {
     #[arg(long)]
     pub json: bool,
     /// Wait up to this long (such as 30m) until the broker's replicas are in sync
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration_s)]
     pub wait_in_sync: Option<u64>,
     /// Also show the replicas that are in sync
     #[arg(long)]
@@ -96,11 +96,8 @@ pub(crate) struct ReplicasArgs {
     pub answers: ApplyArgs,
 }
 
-/// The time between two progress lines in text.
-const TEXT_INTERVAL: Duration = Duration::from_secs(10);
-/// The time between two progress lines in JSON.
-const JSON_INTERVAL: Duration = Duration::from_secs(2);
-/// The width of the progress bar.
+const TEXT_PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
+const JSON_PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 const BAR_CELLS: usize = 10;
 
 /// The number of replicas in the table without `--all` or `--verbose`.
@@ -110,61 +107,62 @@ const MAX_ROWS: usize = 30;
 const MAX_CAUSES: usize = 12;
 
 /// The number of partitions in the table from the metadata log without `--all` or `--verbose`.
-const MAX_STORED_ROWS: usize = 20;
+const MAX_METADATA_LOG_ROWS: usize = 20;
 
 pub(in crate::cli) fn replicas(context: &Context, args: &ReplicasArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let live = match BlockingClient::new(context) {
-        Ok(live) => live,
+    let cluster = match BlockingClient::new(context) {
+        Ok(cluster) => cluster,
         Err(error) => {
             let is_report = args.cancel_reassignment.is_empty() && args.wait_in_sync.is_none();
             if is_report && let Some(facts) = stored_replicas(context, &error) {
-                write_stored(facts, args, out)?;
+                write_from_metadata_log(facts, args, out)?;
             }
             return Err(error);
         }
     };
     if !args.cancel_reassignment.is_empty() {
         let request = AdminRequest::CancelReassignments(args.cancel_reassignment.clone());
-        return run_request(context, &live, &request, &args.answers, args.json, out);
+        return run_admin_request(context, &cluster, &request, &args.answers, args.json, out);
     }
-    let mut scope = ReplicaScope { broker: args.broker, ..live.run(scope_of(&live.client, &args.topic)) };
+    let mut scope = ReplicaScope { broker: args.broker, ..cluster.block_on(scope_of(&cluster.client, &args.topic)) };
     let mut report = if let Some(seconds) = args.wait_in_sync {
-        scope.broker = Some(live.broker(args.broker)?);
-        wait(context, &live, &scope, seconds, args.json, out)?
+        scope.broker = Some(cluster.target_broker(args.broker)?);
+        wait_with_progress(context, &cluster, &scope, seconds, args.json, out)?
     } else {
-        live.run(inspect_replicas(context, &live, &scope))?
+        cluster.block_on(inspect_replicas(context, &cluster, &scope))?
     };
+    // The logs of this host's broker can show what the replicas cannot: a lost quorum, or a flapping follower.
     report.local_cause = cause_in_sample(context, &report);
-    // A wait has succeeded once the replicas are in sync.
-    let has_findings = report.has_findings() || report.local_cause.is_some() && args.wait_in_sync.is_none();
+    // A problem of this host's broker does not fail a wait, which has succeeded once the replicas are in sync.
+    let has_findings = report.has_findings() || (report.local_cause.is_some() && args.wait_in_sync.is_none());
     let exit = if has_findings { Exit::Findings } else { Exit::Ok };
-    let next = live.run(after_sample(live.admin(context), &report, &scope));
+    let next = cluster.block_on(after_sample(cluster.admin(context), &report, &scope));
     if args.json {
-        write_json(context, &live, &report, exit, &next, out)?;
+        write_json(context, &cluster, &report, exit, &next, out)?;
     } else {
         write_report(&report, &next, args.all, out)?;
     }
     Ok(exit)
 }
 
-fn wait(
+fn wait_with_progress(
     context: &Context,
-    live: &BlockingClient,
+    cluster: &BlockingClient,
     scope: &ReplicaScope,
     seconds: u64,
     json: bool,
     out: &mut dyn Write,
 ) -> Result<ReplicaReport, OpError> {
-    let interval = if json { JSON_INTERVAL } else { TEXT_INTERVAL };
-    let mut last_line: Option<Instant> = None;
+    let interval = if json { JSON_PROGRESS_INTERVAL } else { TEXT_PROGRESS_INTERVAL };
+    let mut last_printed_at: Option<Instant> = None;
     let on_progress = |report: &ReplicaReport| -> Result<(), OpError> {
-        if last_line.is_some_and(|at| at.elapsed() < interval) {
+        if last_printed_at.is_some_and(|at| at.elapsed() < interval) {
             return Ok(());
         }
-        last_line = Some(Instant::now());
+        last_printed_at = Some(Instant::now());
         let progress = CatchUpLine::of(&report.rows);
         if json {
-            JsonReport::new(out).line_of("progress", &progress)?;
+            JsonReport::new(out).write_line_of_kind("progress", &progress)?;
         } else {
             let bar = output::bar(progress.replicas_in_sync, progress.replicas_total, BAR_CELLS);
             writeln!(out, "{bar} {}", progress.text)?;
@@ -172,21 +170,21 @@ fn wait(
         Ok(out.flush()?)
     };
     let timeout = Duration::from_secs(seconds);
-    let report = live.run(wait_until_in_sync(context, live, scope, timeout, on_progress))?;
+    let report = cluster.block_on(wait_until_in_sync(context, cluster, scope, timeout, on_progress))?;
     if !json && report.totals().out_of_sync > 0 {
         writeln!(out, "Stopped waiting after {}.", duration(seconds))?;
     }
     Ok(report)
 }
 
-type Cell = fn(&ReplicaRow) -> String;
+type FormatCell = fn(&ReplicaRow) -> String;
 
 /// The columns of the table. A column with no known value is left out.
-const COLUMNS: [(&str, Align, Cell); 10] = [
+const COLUMNS: [(&str, Align, FormatCell); 10] = [
     ("PARTITION", Align::Left, |row| row.partition.to_string()),
     ("BROKER", Align::Right, |row| row.broker.to_string()),
-    ("LEADER", Align::Right, |row| ids(row.leader.as_slice())),
-    ("ISR", Align::Left, |row| ids(&row.isr)),
+    ("LEADER", Align::Right, |row| id_list(row.leader.as_slice())),
+    ("ISR", Align::Left, |row| id_list(&row.isr)),
     // Without a leader there is no lag, and only the ends compare the replicas.
     ("LOG END", Align::Right, |row| match (row.leader, row.log_end) {
         (Some(_), _) => "-".to_owned(),
@@ -202,8 +200,8 @@ const COLUMNS: [(&str, Align, Cell); 10] = [
 /// Writes the report. The table has the replicas that need attention, or every replica if `all` is set.
 fn write_report(report: &ReplicaReport, next: &NextStep, all: bool, out: &mut dyn Write) -> io::Result<()> {
     let rows: Vec<&ReplicaRow> = if all { report.rows.iter().collect() } else { report.rows_needing_attention() };
-    let is_complete = all || output::verbose();
-    let limit = |max| if is_complete { usize::MAX } else { max };
+    let lists_everything = all || output::verbose();
+    let limit = |max| if lists_everything { usize::MAX } else { max };
     write_verdict(report, out)?;
     write_table(&rows, limit(MAX_ROWS), out)?;
     write_causes(report, &rows, limit(MAX_CAUSES), out)?;
@@ -212,13 +210,13 @@ fn write_report(report: &ReplicaReport, next: &NextStep, all: bool, out: &mut dy
     let provenance = format!(
         "Sampled {} with {} in {} ms.",
         plural(sample.metadata.brokers.len() as u64, "broker", "brokers"),
-        plural(sample.requests, "request", "requests"),
+        plural(sample.request_count, "request", "requests"),
         count(sample.took_ms)
     );
-    output::detail(out, provenance)?;
+    output::verbose_paragraph(out, provenance)?;
     if !report.hidden.is_empty() && next.code.as_deref() != Some(HIDDEN_TOPICS) {
         writeln!(out)?;
-        output::hanging(out, "Fix: ", replicas::HIDDEN_TOPICS_REMEDY)?;
+        output::hanging_paragraph(out, "Fix: ", replicas::HIDDEN_TOPICS_REMEDY)?;
     }
     write_next_step(out, next)
 }
@@ -258,23 +256,23 @@ fn write_table(rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::R
         let is_known = |row: &&ReplicaRow| !matches!(cell(row).as_str(), UNKNOWN | "-");
         shown.iter().any(is_known)
     });
-    let headings: Vec<_> = columns.iter().map(|column| (column.0, column.1)).collect();
+    let headings: Vec<_> = columns.iter().map(|(heading, align, _)| (*heading, *align)).collect();
     let mut table = Table::new(&headings);
     for row in shown {
         table.row(columns.iter().map(|(_, _, cell)| cell(row)).collect());
     }
     table.write_section(out)?;
-    output::omitted(out, rows.len().saturating_sub(limit))
+    output::write_omitted_count(out, rows.len().saturating_sub(limit))
 }
 
 /// Writes each cause once for each broker, with the partitions that it affects. A remedy is written only once.
 fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::Result<()> {
     let notes = rows.iter().flat_map(|row| report.notes(row).into_iter().map(move |note| (*row, note)));
     let groups = output::group_by(notes, |(row, note)| (row.broker, note.clone()));
-    let mut remedies = Vec::new();
+    let mut printed_remedies = Vec::new();
     let mut last_heading = String::new();
     for ((broker, note), members) in groups.iter().take(limit) {
-        let names = output::name_some(members.iter().map(|(row, _)| &row.partition), MAX_NAMES);
+        let names = output::abridged_list(members.iter().map(|(row, _)| &row.partition), MAX_NAMES);
         let heading = format!("On broker {broker}: {names}");
         if heading != last_heading {
             writeln!(out)?;
@@ -282,12 +280,12 @@ fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out:
             last_heading = heading;
         }
         output::paragraph(out, 2, sentence(&note.text))?;
-        if let Some(remedy) = note.remedy.filter(|remedy| !remedies.contains(remedy)) {
-            remedies.push(remedy);
-            output::hanging(out, "  Fix: ", remedy)?;
+        if let Some(remedy) = note.remedy.filter(|remedy| !printed_remedies.contains(remedy)) {
+            printed_remedies.push(remedy);
+            output::hanging_paragraph(out, "  Fix: ", remedy)?;
         }
     }
-    output::omitted(out, groups.len().saturating_sub(limit))
+    output::write_omitted_count(out, groups.len().saturating_sub(limit))
 }
 
 /// Writes the controller quorum if a voter is missing, and otherwise only with `--verbose`.
@@ -295,12 +293,11 @@ fn write_quorum(report: &ReplicaReport, out: &mut dyn Write) -> io::Result<()> {
     let Some(quorum) = &report.quorum else {
         return Ok(());
     };
-    let fetching = quorum.current_voters();
-    if fetching.is_none_or(|voters| voters.len() == quorum.voters.len()) {
-        return output::detail(out, replicas::quorum(quorum));
+    if quorum.live_voters().is_none_or(|voters| voters.len() == quorum.voters.len()) {
+        return output::verbose_paragraph(out, replicas::quorum_text(quorum));
     }
     writeln!(out)?;
-    output::paragraph(out, 0, replicas::quorum(quorum))
+    output::paragraph(out, 0, replicas::quorum_text(quorum))
 }
 
 /// A partition in this host's metadata log. If the node has no listener that krescue may use, `replicas` prints these
@@ -319,7 +316,7 @@ pub(in crate::cli) struct StoredPartitionLine<'a> {
 }
 
 /// Prints the leaders and ISRs of this host's metadata log.
-fn write_stored(mut facts: ClusterFacts, args: &ReplicasArgs, out: &mut dyn Write) -> io::Result<()> {
+fn write_from_metadata_log(mut facts: ClusterFacts, args: &ReplicasArgs, out: &mut dyn Write) -> io::Result<()> {
     facts.rows.retain(|row| is_selected(row, args));
     // Each row of a partition has its leader and its ISR.
     let by_partition = facts.rows.chunk_by(|a, b| a.partition == b.partition);
@@ -338,7 +335,7 @@ fn write_stored(mut facts: ClusterFacts, args: &ReplicasArgs, out: &mut dyn Writ
                 isr: &row.isr,
                 age_ms: written_at.map(|at| now.0.saturating_sub(at.0).max(0)),
             };
-            json.line_of("stored_partition", &line)?;
+            json.write_line_of_kind("stored_partition", &line)?;
         }
         return Ok(());
     }
@@ -346,18 +343,24 @@ fn write_stored(mut facts: ClusterFacts, args: &ReplicasArgs, out: &mut dyn Writ
         return Ok(());
     }
     let age = written_at.map_or_else(|| "at an unknown time".to_owned(), |at| recent_age(at, now));
-    let state = state_text(&facts.sums());
+    let state = totals_text(&facts.totals());
     output::paragraph(out, 0, format!("From this host's metadata log, last written {age}: {state}."))?;
+    // The partitions without a leader come first, then the under-replicated ones.
     partitions.order_by_key(|row| (row.leader.is_some(), row.isr.len() >= row.replicas.len()));
-    let shown = if args.all || output::verbose() { partitions.len() } else { MAX_STORED_ROWS };
+    let limit = if args.all || output::verbose() { partitions.len() } else { MAX_METADATA_LOG_ROWS };
     let left = Align::Left;
     let mut table = Table::new(&[("PARTITION", left), ("LEADER", Align::Right), ("ISR", left), ("REPLICAS", left)]);
-    for row in partitions.iter().take(shown) {
-        table.row(vec![row.partition.to_string(), ids(row.leader.as_slice()), ids(&row.isr), ids(&row.replicas)]);
+    for row in partitions.iter().take(limit) {
+        table.row(vec![
+            row.partition.to_string(),
+            id_list(row.leader.as_slice()),
+            id_list(&row.isr),
+            id_list(&row.replicas),
+        ]);
     }
     table.write_section(out)?;
-    if partitions.len() > shown {
-        let text = format!("{} more. Show them with --all.", count((partitions.len() - shown) as u64));
+    if partitions.len() > limit {
+        let text = format!("{} more. Show them with --all.", count((partitions.len() - limit) as u64));
         writeln!(out, "{}", output::dim(text))?;
     }
     writeln!(out)
@@ -373,7 +376,7 @@ fn is_selected(row: &ReplicaRow, args: &ReplicasArgs) -> bool {
 
 fn write_json(
     context: &Context,
-    live: &BlockingClient,
+    cluster: &BlockingClient,
     report: &ReplicaReport,
     exit: Exit,
     next: &NextStep,
@@ -382,37 +385,35 @@ fn write_json(
     let sample = &report.sample;
     let now = clock::now();
     let mut json = JsonReport::new(out);
-    json.line_of(
-        "run",
-        &LiveRunLine {
-            schema: 1,
-            krescue_version: env!("CARGO_PKG_VERSION"),
-            command: "replicas",
-            kafka_version: None,
-            now: sample.at.rfc3339(),
-            host: context.host.clone(),
-            node_id: live.node_id,
-            cluster_id: sample.metadata.cluster_id.clone(),
-            bootstrap: live.bootstrap(),
-            found_by: live.found_by.clone(),
-            brokers: sample.metadata.brokers.iter().map(|broker| broker.id).collect(),
-            requests: sample.requests,
-            took_ms: sample.took_ms,
-        },
-    )?;
+    let run = LiveRunLine {
+        schema: 1,
+        krescue_version: env!("CARGO_PKG_VERSION"),
+        command: "replicas",
+        kafka_version: None,
+        now: sample.at.rfc3339(),
+        host: context.host_name.clone(),
+        node_id: cluster.node_id,
+        cluster_id: sample.metadata.cluster_id.clone(),
+        bootstrap: cluster.bootstrap(),
+        found_by: cluster.bootstrap_source.clone(),
+        brokers: sample.metadata.brokers.iter().map(|broker| broker.id).collect(),
+        requests: sample.request_count,
+        took_ms: sample.took_ms,
+    };
+    json.write_line_of_kind("run", &run)?;
     for broker in &sample.metadata.brokers {
-        json.line_of("broker", &BrokerLine::of(broker, sample))?;
+        json.write_line_of_kind("broker", &BrokerLine::of(broker, sample))?;
     }
     if let Some(quorum) = &report.quorum {
-        json.line_of("quorum", &QuorumLine::of(quorum))?;
+        json.write_line_of_kind("quorum", &QuorumLine::of(quorum))?;
     }
     for reassignment in &report.reassignments {
-        json.line_of("reassignment", reassignment)?;
+        json.write_line_of_kind("reassignment", reassignment)?;
     }
     for row in &report.rows {
-        json.line_of("replica", &ReplicaLine::of(row, report.forecast(row), now))?;
+        json.write_line_of_kind("replica", &ReplicaLine::of(row, report.forecast(row), now))?;
     }
-    Ok(json.line_of("summary", &ReplicasSummaryLine::of(report, exit, next))?)
+    Ok(json.write_line_of_kind("summary", &ReplicasSummaryLine::of(report, exit, next))?)
 }
 
 /// The first line of `replicas`.
@@ -507,7 +508,7 @@ pub(in crate::cli) struct ReplicaLine<'a> {
 
 impl<'a> ReplicaLine<'a> {
     fn of(row: &'a ReplicaRow, forecast: Option<&ReplicaForecast>, now: Timestamp) -> Self {
-        let cut = forecast.map(|forecast| forecast.forecast);
+        let truncation = forecast.map(|forecast| forecast.forecast);
         let moving = row.moving.as_ref();
         Self {
             topic: &row.partition.topic,
@@ -535,23 +536,23 @@ impl<'a> ReplicaLine<'a> {
             elr: row.eligible.as_deref(),
             min_isr: row.min_isr,
             under_min_isr: row.is_under_min_isr(),
-            only_in_sync: row.is_only_in_sync(),
+            only_in_sync: row.is_only_isr_member(),
             offline: row.offline,
             records_per_s: row.records_per_s,
             bytes_per_s: row.bytes_per_s,
             in_sync_in_s: row.in_sync_in.seconds(),
-            falls_behind: row.in_sync_in == InSyncIn::Never,
+            falls_behind: row.in_sync_in == InSyncEstimate::Never,
             age_ms: row.log_end_at.map(|at| now.0 - at.0),
-            causes: row.causes.iter().map(replicas::cause).collect(),
+            causes: row.causes.iter().map(replicas::lag_cause_text).collect(),
             leader_corrupt_offset: row.causes.iter().find_map(|cause| match cause {
                 LagCause::LeaderCorrupt { offset, .. } => Some(offset.0),
                 _ => None,
             }),
-            missing_fact: replicas::missing_fact(row),
-            will_cut_records: cut.map(|cut| cut.records),
-            will_cut_to_offset: cut.map(|cut| cut.cut_to.0),
-            will_cut_acknowledged: cut.map(|cut| cut.acknowledged),
-            will_cut_cause: cut.and_then(|cut| cut.cause),
+            missing_fact: replicas::unexplained_text(row),
+            will_cut_records: truncation.map(|cut| cut.records),
+            will_cut_to_offset: truncation.map(|cut| cut.cut_to.0),
+            will_cut_acknowledged: truncation.map(|cut| cut.acknowledged),
+            will_cut_cause: truncation.and_then(|cut| cut.cause),
         }
     }
 }
@@ -606,9 +607,9 @@ impl QuorumLine {
             leader: quorum.leader,
             epoch: quorum.epoch,
             voters: quorum.voters.iter().map(|voter| voter.id).collect(),
-            current: quorum.current_voters(),
-            may_fail: quorum.may_fail(),
-            text: replicas::quorum(quorum),
+            current: quorum.live_voters(),
+            may_fail: quorum.tolerated_failures(),
+            text: replicas::quorum_text(quorum),
         }
     }
 }
@@ -632,7 +633,7 @@ impl CatchUpLine {
         let replicas_total = rows.len() as u64;
         let replicas_in_sync = replicas_total - lagging.len() as u64;
         let lag_records: Option<u64> = lagging.iter().map(|row| row.lag_records).sum();
-        let estimate = InSyncIn::of_all(rows);
+        let estimate = InSyncEstimate::worst_of(rows);
         let in_sync_in_s = if lagging.is_empty() { None } else { estimate.seconds() };
         let all = plural(replicas_total, "replica", "replicas");
         let mut parts = vec![format!("{} of {all} in sync", count(replicas_in_sync))];
@@ -643,7 +644,7 @@ impl CatchUpLine {
         }
         if let Some(seconds) = in_sync_in_s {
             parts.push(format!("about {} left", duration(seconds)));
-        } else if estimate == InSyncIn::Never {
+        } else if estimate == InSyncEstimate::Never {
             parts.push("not catching up".to_owned());
         }
         Self { replicas_total, replicas_in_sync, lag_records, in_sync_in_s, text: parts.join(", ") }

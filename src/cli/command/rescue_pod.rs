@@ -91,9 +91,9 @@ pub(in crate::cli) fn rescue_pod(
         log_dirs: global.log_dirs.clone(),
         kafka_version: global.kafka_version.map(KafkaVersion::of_tag),
     };
-    let rescue = read(args.file.as_deref(), &request)?;
+    let rescue = read_pod(args.file.as_deref(), &request)?;
     let instructions = instructions(&rescue);
-    let manifest = yaml(&rescue.manifest);
+    let manifest = yaml_lines(&rescue.manifest);
     // A line break in a value would end a comment, and add to the manifest.
     if instructions.iter().chain(&manifest).any(|line| line.contains(is_unprintable)) {
         return Err(OpError::usage("a name or a path in the pod contains a control character")
@@ -101,7 +101,7 @@ pub(in crate::cli) fn rescue_pod(
             .hint("Use the unchanged output of: kubectl get pod NAME -o json"));
     }
     if args.json {
-        JsonReport::new(out).line_of("rescue_pod", &rescue)?;
+        JsonReport::new(out).write_line_of_kind("rescue_pod", &rescue)?;
         return Ok(rescue.exit());
     }
     for line in &instructions {
@@ -110,12 +110,15 @@ pub(in crate::cli) fn rescue_pod(
     for line in &manifest {
         writeln!(out, "{line}")?;
     }
+    // If the manifest goes to a file, the operator still sees the instructions, on standard error.
     if !io::stdout().is_terminal() {
-        output::note(output::lines(&instructions));
+        output::note(output::join_lines(&instructions));
     }
     Ok(rescue.exit())
 }
 
+/// Answers the kubectl plugin, which *holds* a broker down while its pod stays up. `Check` comes before the hold,
+/// `Hold` then allows offline plans, and `Release` ends them.
 fn answer_plugin(context: &Context, step: PluginStep, out: &mut dyn Write) -> Result<Exit, OpError> {
     match step {
         PluginStep::Check => plugin::check_hold(context)?.iter().try_for_each(|line| writeln!(out, "{line}"))?,
@@ -125,7 +128,7 @@ fn answer_plugin(context: &Context, step: PluginStep, out: &mut dyn Write) -> Re
     Ok(Exit::Ok)
 }
 
-fn read(file: Option<&Path>, request: &RescueRequest) -> Result<RescuePod, OpError> {
+fn read_pod(file: Option<&Path>, request: &RescueRequest) -> Result<RescuePod, OpError> {
     match file.filter(|path| *path != Path::new("-")) {
         Some(path) => {
             let mut file = File::open(path).map_err(|error| {
@@ -153,13 +156,13 @@ fn instructions(rescue: &RescuePod) -> Vec<String> {
     lines
 }
 
-fn yaml(value: &Value) -> Vec<String> {
+fn yaml_lines(value: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     match value {
         Value::Object(fields) if !fields.is_empty() => {
             for (key, field) in fields {
-                let key = yaml_text(key);
-                let inner = yaml(field);
+                let key = yaml_string(key);
+                let inner = yaml_lines(field);
                 let is_block = field.as_object().is_some_and(|fields| !fields.is_empty())
                     || field.as_array().is_some_and(|items| !items.is_empty());
                 if is_block {
@@ -172,11 +175,11 @@ fn yaml(value: &Value) -> Vec<String> {
         }
         Value::Array(items) if !items.is_empty() => {
             for item in items {
-                let marks = std::iter::once('-').chain(std::iter::repeat(' '));
-                lines.extend(marks.zip(yaml(item)).map(|(mark, line)| format!("{mark} {line}")));
+                let prefixes = std::iter::once('-').chain(std::iter::repeat(' '));
+                lines.extend(prefixes.zip(yaml_lines(item)).map(|(prefix, line)| format!("{prefix} {line}")));
             }
         }
-        Value::String(text) => lines.push(yaml_text(text)),
+        Value::String(text) => lines.push(yaml_string(text)),
         // JSON is a subset of YAML.
         other => lines.push(other.to_string()),
     }
@@ -184,7 +187,7 @@ fn yaml(value: &Value) -> Vec<String> {
 }
 
 /// Quotes `text` unless it is a plain word. `kubectl` reads YAML 1.1, where `1_000`, `0b1` and `no` are not text.
-fn yaml_text(text: &str) -> String {
+fn yaml_string(text: &str) -> String {
     const KEYWORDS: [&str; 12] =
         ["y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan", "inf", "infinity"];
     let is_plain = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')

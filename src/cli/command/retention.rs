@@ -1,8 +1,10 @@
 //! `retention`: shows, changes or restores the config of topics on the running cluster, and reports the freed space.
 //!
 //! A change is *temporary* until the operator restores the old values or keeps the new ones, and gives exit code 3 when
-//! the topic is shown. `--after-start` stores limits in the state dir, to be set once a stopped broker is up.
+//! the topic is shown. `--after-start` stores limits in the state dir, to be set once a stopped broker is up. They
+//! become the last step of the *route*, which is the list of steps by which `status` brings the broker back.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
@@ -10,12 +12,12 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::cli::admin_run::{AdminRun, FreedReport, run_request};
+use crate::cli::admin_run::{AdminRun, FreedReport, run_admin_request};
 use crate::cli::args::ApplyArgs;
-use crate::cli::args::value::{parse_duration, parse_further_topic, parse_setting, parse_topic};
+use crate::cli::args::value::{parse_duration_s, parse_extra_topic, parse_setting, parse_topic};
 use crate::cli::output::{self, Align, Table, write_json_line};
 use crate::cli::report::JsonReport;
-use crate::cli::report::findings::{report_unreadable, write_next};
+use crate::cli::report::findings::{report_unreadable_state, write_next_command};
 use crate::engine::{ActiveChange, AdminStore};
 use crate::host::{Host, HostAccess};
 use crate::ops::admin::facts::retention_configs;
@@ -29,7 +31,7 @@ use crate::plan::{AdminRequest, PendingLimit};
 use crate::present::admin::{changed_values, retention_summary, value_text};
 use crate::present::findings::printable;
 use crate::present::next_step::KEEP_LIMIT;
-use crate::present::route::limit_settings;
+use crate::present::route::limit_settings_text;
 use crate::present::text::age;
 use crate::terms::{CommandLine, Timestamp, shell};
 
@@ -68,7 +70,7 @@ pub(crate) struct RetentionArgs {
     #[arg(long, conflicts_with_all = ["set", "reset"])]
     pub restore: bool,
     /// Wait up to this long (such as 10m) for the brokers to free the space, then explain what is left
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration_s)]
     pub wait_freed: Option<u64>,
     /// Print JSON lines
     #[arg(long)]
@@ -76,7 +78,7 @@ pub(crate) struct RetentionArgs {
     #[command(flatten)]
     pub answers: ApplyArgs,
     /// Further topics, which change in the same plan
-    #[arg(value_name = "MORE", value_parser = parse_further_topic)]
+    #[arg(value_name = "MORE", value_parser = parse_extra_topic)]
     pub more_topics: Vec<String>,
     /// Keep krescue's changes of the topic for good, and forget the old values. With --set, the new values stay for good
     #[arg(long, conflicts_with_all = ["reset", "restore", "wait_freed"])]
@@ -86,8 +88,7 @@ pub(crate) struct RetentionArgs {
     pub after_start: bool,
 }
 
-/// Runs `retention`. A change ends with its plan, unless `--wait-freed` is given. Otherwise each topic's temporary
-/// changes and freed space are printed, and then the command that keeps or restores those changes (`to_settle`).
+/// Runs `retention`. A change ends with its plan, unless `--wait-freed` is given. Otherwise the topics are reported.
 pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut topics = vec![args.topic.clone()];
     for topic in &args.more_topics {
@@ -100,69 +101,83 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
         if request.is_none() && !args.restore {
             return Err(OpError::usage("--after-start needs --set or --restore"));
         }
-        return after_start(context, &topics, request.as_ref(), args.json, out);
+        return store_limits_for_start(context, &topics, request.as_ref(), args.json, out);
     }
-    let live = BlockingClient::new(context)?;
+    let cluster = BlockingClient::new(context)?;
     if args.keep && args.set.is_empty() {
-        return run_request(context, &live, &AdminRequest::keep_topics(topics), &args.answers, args.json, out);
+        return run_admin_request(context, &cluster, &AdminRequest::keep_topics(topics), &args.answers, args.json, out);
     }
     let request = change_request(args, &topics)?;
-    let only_shows = request.is_none();
-    if let Some(request) = request {
+    if let Some(request) = &request {
         let arguments = request.command_line().lasting(args.keep).arguments();
-        let mut run = AdminRun::new(context, &live, arguments, &args.answers, args.json, out);
+        let mut run = AdminRun::new(context, &cluster, arguments, &args.answers, args.json, out);
         run.is_lasting = args.keep;
-        let exit = run.run(&request)?;
+        let exit = run.run(request)?;
         if args.wait_freed.is_none() || exit != Exit::Ok {
             return Ok(exit);
         }
     }
+    report_topics(context, &cluster, args, topics, request.is_none(), out)
+}
+
+/// Prints each topic's temporary changes and the space that they have freed, and then the command that keeps or
+/// restores those changes.
+fn report_topics(
+    context: &Context,
+    cluster: &BlockingClient,
+    args: &RetentionArgs,
+    mut topics: Vec<String>,
+    with_configs: bool,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
     let start = Instant::now();
     let mut exit = Exit::Ok;
-    let mut to_settle = Vec::new();
+    let mut all_temporary = Vec::new();
     for topic in &topics {
         if topics.len() > 1 && !args.json {
             writeln!(out, "\n{}", output::heading(format!("Topic {topic}")))?;
         }
-        if only_shows {
-            write_configs(&live, topic, args.json, out)?;
+        if with_configs {
+            write_configs(cluster, topic, args.json, out)?;
         }
-        let saved = saved_topic_changes(context, topic);
-        let mut temporary = saved.clone();
+        let changes = saved_topic_changes(context, topic);
+        let mut temporary = changes.clone();
         if let Some(dir) = &context.settings.state_dir {
             temporary.retain(|change| !AdminStore::new(&dir.value).is_lasting(&change.hash));
         }
         if !args.json {
-            write_changes(&temporary, out)?;
+            write_temporary_changes(&temporary, out)?;
         }
+        // Unreadable changes belong to no known topic, so they are reported once, with the first.
         if *topic == args.topic {
-            exit = report_unreadable(&unreadable_changes(context), args.json, out)?;
+            exit = report_unreadable_state(&unreadable_changes(context), args.json, out)?;
         }
-        let measured = args.wait_freed.map_or(&temporary, |_| &saved);
-        if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
+        // `--wait-freed` also measures a change that `--keep` has made permanent.
+        let measured = if args.wait_freed.is_some() { &changes } else { &temporary };
+        if let Some(watch) = cluster.block_on(FreedWatch::begin_for_newest(&cluster.client, measured))? {
             // All topics share one timeout.
             let timeout =
                 args.wait_freed.map(|seconds| Duration::from_secs(seconds.saturating_sub(start.elapsed().as_secs())));
-            FreedReport { context, live: &live, watch: &watch, json: args.json }.write(timeout, out)?;
+            FreedReport { context, cluster, watch: &watch, json: args.json }.write(timeout, out)?;
         } else if !args.json && !measured.is_empty() {
             writeln!(out, "No segments will be deleted because of this.")?;
         }
-        to_settle.extend(temporary);
+        all_temporary.extend(temporary);
     }
-    if to_settle.is_empty() {
+    if all_temporary.is_empty() {
         return Ok(exit);
     }
     if !args.json {
-        topics.retain(|topic| to_settle.iter().any(|change| change.plan.topic() == Some(topic.as_str())));
-        let named = CommandLine::retention().each(&topics, |line, topic| line.topic(shell::name_argument(topic)));
-        let (label, planning) = if to_settle.iter().all(|change| change.plan.limits_size()) {
-            (KEEP_LIMIT, named.keep())
+        topics.retain(|topic| all_temporary.iter().any(|change| change.plan.topic() == Some(topic.as_str())));
+        let command = CommandLine::retention().each(&topics, |line, topic| line.topic(shell::name_argument(topic)));
+        // krescue suggests keeping a size limit that does not empty the topic, and restoring any other change.
+        let (label, command) = if all_temporary.iter().all(|change| change.plan.limits_size()) {
+            (KEEP_LIMIT, command.keep())
         } else {
-            ("To restore the previous config:", named.restore())
+            ("To restore the previous config:", command.restore())
         };
-        let command = planning.build().apply().with(&planning_options(context));
         writeln!(out)?;
-        output::next_command(out, label, command)?;
+        output::next_command(out, label, command.build().apply().with(&planning_options(context)))?;
     }
     Ok(Exit::Findings)
 }
@@ -170,11 +185,12 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
 /// Returns the requested change, or `None` if the command only shows the config.
 fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<AdminRequest>, OpError> {
     let has_values = !args.set.is_empty() || !args.reset.is_empty();
-    if !has_values && !args.restore && args.answers.stored().is_none() {
+    if !has_values && !args.restore && args.answers.stored_plan_hash().is_none() {
         return Ok(None);
     }
-    let mut named = args.set.iter().filter_map(|setting| setting.0.split_once(':'));
-    if let Some((other, _)) = named.find(|&(name, _)| topics.iter().all(|topic| topic != name)) {
+    // A key of the form `TOPIC:KEY` applies to one topic only.
+    let mut topic_keys = args.set.iter().filter_map(|(key, _)| key.split_once(':'));
+    if let Some((other, _)) = topic_keys.find(|&(name, _)| topics.iter().all(|topic| topic != name)) {
         return Err(OpError::usage(format!("--set has a value for topic {other}, which is not among the topics"))
             .hint("Name every topic before the options."));
     }
@@ -182,33 +198,33 @@ fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<Admi
         if args.restore {
             return Ok(AdminRequest::Restore { topic });
         }
-        let set = settings_of(&topic, &args.set);
+        let set = settings_for_topic(&topic, &args.set);
         if has_values && set.is_empty() && args.reset.is_empty() {
             return Err(OpError::usage(format!("--set has no value for topic {topic}"))
                 .hint("Give it one as TOPIC:KEY=VALUE, or leave the topic out."));
         }
         Ok(AdminRequest::Configs { topic, set, reset: args.reset.clone() })
     };
-    Ok(Some(AdminRequest::all(topics.iter().cloned().map(request).collect::<Result<_, _>>()?)))
+    Ok(Some(AdminRequest::combine(topics.iter().cloned().map(request).collect::<Result<_, _>>()?)))
 }
 
 /// Returns the settings for `topic`. Its own value of a key replaces the one for all topics.
-fn settings_of(topic: &str, all: &[(String, String)]) -> Vec<(String, String)> {
-    let has_own = |key: &str| all.iter().any(|setting| setting.0.split_once(':') == Some((topic, key)));
+fn settings_for_topic(topic: &str, all: &[(String, String)]) -> Vec<(String, String)> {
+    let has_own = |key: &str| all.iter().any(|(other, _)| other.split_once(':') == Some((topic, key)));
     let settings = all.iter().filter_map(|(key, value)| match key.split_once(':') {
-        Some((of, key)) => (of == topic).then(|| (key.to_owned(), value.clone())),
+        Some((owner, key)) => (owner == topic).then(|| (key.to_owned(), value.clone())),
         None => (!has_own(key)).then(|| (key.clone(), value.clone())),
     });
     settings.collect()
 }
 
-fn write_configs(live: &BlockingClient, topic: &str, json: bool, out: &mut dyn Write) -> Result<(), OpError> {
-    let configs = live.run(retention_configs(&live.client, topic))?;
+fn write_configs(cluster: &BlockingClient, topic: &str, json: bool, out: &mut dyn Write) -> Result<(), OpError> {
+    let configs = cluster.block_on(retention_configs(&cluster.client, topic))?;
     if json {
         for config in configs {
             let entry =
                 ConfigLine { topic: topic.to_owned(), key: config.key, value: config.value, source: config.source };
-            JsonReport::new(out).line_of("config", &entry)?;
+            JsonReport::new(out).write_line_of_kind("config", &entry)?;
         }
         return Ok(());
     }
@@ -222,8 +238,7 @@ fn write_configs(live: &BlockingClient, topic: &str, json: bool, out: &mut dyn W
     Ok(table.write(out)?)
 }
 
-/// Writes the changes that krescue has made to the topic and can still restore.
-fn write_changes(changes: &[ActiveChange], out: &mut dyn Write) -> io::Result<()> {
+fn write_temporary_changes(changes: &[ActiveChange], out: &mut dyn Write) -> io::Result<()> {
     for change in changes {
         let when = age(Timestamp(change.since), clock::now());
         let label = output::warning("Temporary change");
@@ -237,7 +252,7 @@ fn write_changes(changes: &[ActiveChange], out: &mut dyn Write) -> io::Result<()
 
 /// Runs `--after-start`: stores the retention limits of `request` until the broker is up, and lists all stored limits.
 /// Without a `request`, it drops those of the `topics`.
-fn after_start(
+fn store_limits_for_start(
     context: &Context,
     topics: &[String],
     request: Option<&AdminRequest>,
@@ -257,10 +272,9 @@ fn after_start(
     }
     let waiting = pending_limits::limits(context, &host)?;
     if is_json {
-        let limits: Vec<_> = waiting
-            .iter()
-            .map(|limit| json!({"topic": limit.topic, "set": limit.set.iter().cloned().collect::<std::collections::BTreeMap<_, _>>()}))
-            .collect();
+        let settings = |limit: &PendingLimit| limit.set.iter().cloned().collect::<BTreeMap<_, _>>();
+        let limits: Vec<_> =
+            waiting.iter().map(|limit| json!({"topic": limit.topic, "set": settings(limit)})).collect();
         write_json_line(out, &json!({"kind": "pending_limits", "limits": limits, "exit": Exit::Ok.code()}))?;
         return Ok(Exit::Ok);
     }
@@ -270,21 +284,22 @@ fn after_start(
     }
     writeln!(out, "These limits wait for the broker. Nothing was sent or deleted yet.")?;
     for limit in &waiting {
-        output::paragraph(out, 2, printable(&limit_settings(limit)))?;
+        output::paragraph(out, 2, printable(&limit_settings_text(limit)))?;
     }
-    write_next(out, context, "They are the last step of the route. This shows it:", CommandLine::status())?;
+    write_next_command(out, context, "They are the last step of the route. This shows it:", CommandLine::status())?;
     Ok(Exit::Ok)
 }
 
 /// Returns the limits of `request`, and refuses an unknown topic or a setting that cannot wait for the start.
 fn checked_limits(host: &Host, request: &AdminRequest) -> Result<Vec<PendingLimit>, OpError> {
-    let limits = PendingLimit::of(request, false);
+    // `false` marks the limits as the operator's own, not as proposed by krescue.
+    let limits = PendingLimit::from_request(request, false);
     for limit in &limits {
         if host.topics().image.as_ref().is_some_and(|image| image.topic(&limit.topic).is_none()) {
             return Err(OpError::usage(format!("the metadata of this host has no topic {}", limit.topic)));
         }
-        let is_known = |key: &str| PendingLimit::KEYS.contains(&key) && limit.value(key).is_some();
-        if let Some((key, value)) = limit.set.iter().find(|(key, _)| !is_known(key)) {
+        let can_wait = |key: &str| PendingLimit::KEYS.contains(&key) && limit.value(key).is_some();
+        if let Some((key, value)) = limit.set.iter().find(|(key, _)| !can_wait(key)) {
             return Err(OpError::usage(format!("{key}={value} cannot wait for the start"))
                 .hint(format!("--after-start takes a number for {}.", PendingLimit::KEYS.join(", "))));
         }

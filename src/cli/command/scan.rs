@@ -7,19 +7,19 @@ use clap::Args as ClapArgs;
 
 use crate::cli::args::value::{parse_partition, parse_topic_or_partition};
 use crate::cli::output::{self, Style};
-use crate::cli::planning::{ScanProgress, follow};
+use crate::cli::planning::{ScanProgress, wait_for_draft_plan};
 use crate::cli::report::findings::{
-    layout, worst_style, write_findings, write_log_dirs, write_next, write_next_step, write_provenance,
+    finding_layout, worst_style, write_findings, write_log_dirs, write_next_command, write_next_step, write_provenance,
     write_repair_options, write_verdict,
 };
-use crate::cli::report::{JsonLine, JsonReport, PartitionContents, Report, RunLine, Summary};
+use crate::cli::report::{JsonLine, JsonReport, PartitionContents, Report, RunLine, RunSummary};
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::next_step::Advisor;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
-use crate::present::findings::{Occasion, scan_summary, unread_text};
+use crate::present::findings::{Occasion, scan_limits_text, scan_summary};
 use crate::present::offline::repair_options::start_warning;
 use crate::present::offline::request::RecoverRequest;
 use crate::present::status::StatusLogDir;
@@ -76,19 +76,19 @@ pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Wri
     if args.json {
         JsonReport::new(out).run(&run)?;
     }
-    let made = follow(host.start_plan(spec)?, |line| {
+    let draft = wait_for_draft_plan(host.start_plan(spec)?, |line| {
         if args.json {
-            JsonReport::new(out).line(&JsonLine::Progress(line))?;
+            JsonReport::new(out).write_line(&JsonLine::Progress(line))?;
         }
         Ok(())
     })?;
-    host.check_selection(&args.partition, &made.plan)?;
+    host.check_selected_in_plan(&args.partition, &draft.plan)?;
     if args.json {
-        write_json(out, &host, &made.plan)?;
+        write_json(out, &host, &draft.plan)?;
     } else {
-        write_text(out, context, args, &run, &host, &made.plan, reading)?;
+        write_text(out, context, args, &run, &host, &draft.plan, reading)?;
     }
-    Ok(exit(&host, &made.plan))
+    Ok(exit(&host, &draft.plan))
 }
 
 fn write_json(out: &mut dyn Write, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
@@ -96,15 +96,17 @@ fn write_json(out: &mut dyn Write, host: &Host, plan: &RecoveryPlan) -> Result<(
     for (dir, finding) in host.findings() {
         report.finding(dir.as_deref(), None, &finding)?;
     }
-    report.plan(plan, PartitionContents::Segments)?;
-    let summary = Summary { exit: exit(host, plan), ..Summary::empty() };
+    report.write_plan(plan, PartitionContents::Segments)?;
+    let summary = RunSummary { exit: exit(host, plan), ..RunSummary::empty() };
     report.end_with_plan(plan, &summary)?;
-    if let Some(danger) = start_warning(plan, &host.holders()) {
-        output::note(danger);
+    if let Some(start_danger) = start_warning(plan, &host.holders_lookup()) {
+        output::note(start_danger);
     }
     Ok(())
 }
 
+/// Prints the result, and ends with the first that applies: a repair if a start would delete records, a scan of the
+/// batches if a running broker kept them from being read, or `preflight`.
 fn write_text(
     out: &mut dyn Write,
     context: &Context,
@@ -115,14 +117,14 @@ fn write_text(
     reading: Reading,
 ) -> Result<(), OpError> {
     let found = problems(host, plan);
-    let danger = start_warning(plan, &host.holders());
-    if let Some(danger) = &danger {
-        write_verdict(out, Style::Danger, danger)?;
+    let skipped_batches = reading == Reading::Structure;
+    let start_danger = start_warning(plan, &host.holders_lookup());
+    if let Some(start_danger) = &start_danger {
+        write_verdict(out, Style::Danger, start_danger)?;
     }
-    let summary = scan_summary(plan, &args.partition, has_problem, &found, reading == Reading::Structure);
+    let summary = scan_summary(plan, &args.partition, has_problem, &found, skipped_batches);
     write_verdict(out, worst_style(&found), &summary)?;
-    let broker_state = host.broker_state.summary();
-    if let Some(text) = unread_text(&broker_state, reading == Reading::Structure) {
+    if let Some(text) = scan_limits_text(&host.broker_state.summary(), skipped_batches) {
         output::paragraph(out, 0, text)?;
     }
     if args.partition.is_empty() {
@@ -130,24 +132,23 @@ fn write_text(
             plan.log_dirs.iter().map(|dir| StatusLogDir::of(dir, plan.kafka_version)).collect();
         write_log_dirs(out, &dirs, &host.broker_state, reading)?;
     }
-    write_findings(out, &found, Occasion::Startup, layout())?;
+    write_findings(out, &found, Occasion::Startup, finding_layout())?;
     write_provenance(out, run)?;
-    if danger.is_some() {
+    if start_danger.is_some() {
         let request = RecoverRequest { partitions: args.partition.clone(), ..RecoverRequest::default() };
         let mut progress = ScanProgress;
         let scan = Some(Arc::new(plan.clone()));
         let mut advisor = Advisor::new(context, host, scan, &mut progress);
-        if let Some(next) = advisor.repair(request) {
-            write_repair_options(out, &advisor.repairs, false)?;
-            write_next_step(out, &next.shown)?;
+        if let Some(next) = advisor.propose_repair(request) {
+            write_repair_options(out, &advisor.repair_options, false)?;
+            write_next_step(out, &next.next_step)?;
         }
-    } else if reading == Reading::Structure && !args.structure {
+    } else if skipped_batches && !args.structure {
         let rate = crate::present::text::rate(context.settings.live_read_rate.value);
         let text = format!("Check the batches too, at {rate}:");
-        write_next(out, context, &text, CommandLine::scan().read_batches())?;
+        write_next_command(out, context, &text, CommandLine::scan().read_batches())?;
     } else if host.broker_state.is_down() && plan.partitions().any(has_problem) {
-        let text = "Check whether the broker can be started:";
-        write_next(out, context, text, CommandLine::preflight())?;
+        write_next_command(out, context, "Check whether the broker can be started:", CommandLine::preflight())?;
     }
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! `status`: the state of one broker, or of many hosts in one table.
 //!
-//! `--merge` reads the status lines of the hosts, and prints the worst first. For a *cold start*, in which all brokers
-//! of a cluster are stopped, it also compares their replicas and says in which order to start them.
+//! `--merge` reads the JSON status lines of the hosts, and prints the worst first. For a *cold start*, in which all
+//! brokers of a cluster are stopped, it also compares their replicas by the log end offsets in those lines, and says in
+//! which order to start them. To *refill* a short replica is to replace its directory with the newest replica's.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -11,10 +12,11 @@ use serde::Serialize;
 
 use crate::check::health::controller::{ControllerSample, MemberRole, MemberState};
 use crate::cli::output::{self, Align, Foldable, Style, Table, write_json_line};
-use crate::cli::planning::{CheckProgressObserver, only_candidate_with_notes};
+use crate::cli::planning::{CheckProgressObserver, only_candidate_with_warnings};
 use crate::cli::report::findings::{
-    headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume, write_findings,
-    write_last_stop, write_log_dirs, write_next_step, write_provenance, write_route, write_verdict,
+    finding_layout, styled_headline, write_diagnoses, write_filled_volume, write_findings, write_last_stop,
+    write_log_dirs, write_loss_account, write_next_step, write_provenance, write_route, write_verdict,
+    write_verdict_note,
 };
 use crate::cli::report::{RunLine, SummaryAdvice};
 use crate::engine::Reading;
@@ -65,24 +67,24 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
     if let Some(input) = &args.merge {
         return merge(input, args.json, out);
     }
-    let candidate = only_candidate_with_notes(find_candidates(context)?)?;
+    let candidate = only_candidate_with_warnings(find_candidates(context)?)?;
     let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)?;
     let log_ends = if args.json { LogEnds::Read } else { LogEnds::Skip };
     // A timer that only writes the metrics must not pay for planning the next steps.
     let wants_route = args.prometheus.is_none() || args.json;
-    let mut progress = if wants_route { CheckProgressObserver::Route } else { CheckProgressObserver::Verdict };
+    let mut progress = if wants_route { CheckProgressObserver::WithRoute } else { CheckProgressObserver::VerdictOnly };
     let report = inspect(context, &host, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
         write_metrics(context, &host, &report, path)?;
     }
     let run = host.run_line(context, "status", Reading::Structure);
     if args.json {
-        let advice = SummaryAdvice::of_report(&report.host, &report.next);
+        let advice = SummaryAdvice::from_report(&report.host_report, &report.proposal);
         write_json_line(out, &StatusLine { kind: "status", run: &run, status: &report.status, advice })?;
     } else {
         write_status(out, &host, &report, &run)?;
-        write_route(out, &report.next)?;
-        write_next_step(out, &report.next.shown)?;
+        write_route(out, &report.proposal)?;
+        write_next_step(out, &report.proposal.next_step)?;
     }
     Ok(report.exit)
 }
@@ -91,42 +93,43 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
 fn merge(input: &Path, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let merged = Fleet::read(input)?;
     if json {
-        for text in merged.gaps.iter().chain(&merged.skipped) {
+        for text in merged.warnings.iter().chain(&merged.skipped_note) {
             output::warn(text);
         }
-        write_fleet_json(&merged, out)?;
+        write_merged_json(&merged, out)?;
     } else {
-        write_fleet_text(&merged, out)?;
+        write_merged_text(&merged, out)?;
     }
     Ok(merged.exit())
 }
 
-/// Prints the verdict, the broker's state, its log dirs, the problems and the known loss.
 fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &RunLine) -> io::Result<()> {
     let status = &report.status;
-    let (style, verdict) = headline(&report.host);
+    let (style, verdict) = styled_headline(&report.host_report);
     write_verdict(out, style, &verdict)?;
-    write_answer(out, Style::Plain, &report.state_text)?;
-    if let Some(text) = report.host.health.as_ref().and_then(unreachable_text) {
-        write_answer(out, Style::Plain, &text)?;
+    write_verdict_note(out, Style::Plain, &report.state_text)?;
+    if let Some(text) = report.host_report.health.as_ref().and_then(unreachable_text) {
+        write_verdict_note(out, Style::Plain, &text)?;
     }
-    write_filled_volume(out, &report.host)?;
-    write_last_stop(out, report.host.last_stop.as_ref())?;
-    match report.host.controller() {
+    write_filled_volume(out, &report.host_report)?;
+    write_last_stop(out, report.host_report.last_stop.as_ref())?;
+    match report.host_report.controller() {
         Some(sample) => write_controller(out, sample)?,
         None => write_log_dirs(out, &status.dirs, &host.broker_state, Reading::Structure)?,
     }
-    write_diagnoses(out, &report.host, &report.next.shown)?;
-    write_findings(out, &report.problems, Occasion::Startup, layout())?;
+    write_diagnoses(out, &report.host_report, &report.proposal.next_step)?;
+    write_findings(out, &report.problems, Occasion::Startup, finding_layout())?;
+    // Only a broker that is not running has a verdict, which says whether it may be started.
     if status.verdict.is_some() {
-        write_account(out, &report.host.loss)?;
+        write_loss_account(out, &report.host_report.loss)?;
     }
-    write_work(out, status)?;
+    write_unfinished_work(out, status)?;
     write_provenance(out, run)?;
     // The sample of a controller has newer facts about its metadata.
     let metadata = if status.controller.is_none() { status.metadata.as_ref() } else { None };
-    for line in metadata.into_iter().flat_map(|metadata| &metadata.text).chain(&status.not_seen) {
-        output::detail(out, printable(line))?;
+    let metadata_lines = metadata.into_iter().flat_map(|metadata| &metadata.text);
+    for line in metadata_lines.chain(&status.not_seen) {
+        output::verbose_paragraph(out, printable(line))?;
     }
     Ok(())
 }
@@ -136,8 +139,9 @@ fn write_controller(out: &mut dyn Write, sample: &ControllerSample) -> io::Resul
     let aligns = [Align::Left, Align::Left, Align::Left, Align::Right, Align::Right, Align::Left];
     let mut members = Table::new(&MEMBER_COLUMNS.into_iter().zip(aligns).collect::<Vec<_>>());
     for member in sample.members() {
-        if member.role != MemberRole::Observer || member.state != MemberState::InSync || output::verbose() {
-            members.row(member_cells(&member, sample.node).into());
+        let is_synced_observer = member.role == MemberRole::Observer && member.state == MemberState::InSync;
+        if !is_synced_observer || output::verbose() {
+            members.row(member_cells(&member, sample.own_id).into());
         }
     }
     writeln!(out)?;
@@ -147,11 +151,11 @@ fn write_controller(out: &mut dyn Write, sample: &ControllerSample) -> io::Resul
         return Ok(());
     };
     writeln!(out, "\nMetadata log")?;
-    output::fields(out, log_rows(log, sample.at))
+    output::write_field_table(out, log_rows(log, sample.at))
 }
 
-/// Prints the jobs and the changes to running clusters that are not finished.
-fn write_work(out: &mut dyn Write, status: &BrokerStatus) -> io::Result<()> {
+/// Prints the running or killed jobs, and the temporary changes that are still in effect on the cluster.
+fn write_unfinished_work(out: &mut dyn Write, status: &BrokerStatus) -> io::Result<()> {
     let running = status.running_jobs.iter();
     let mut lines: Vec<String> = running.map(|id| format!("Job {id} is running.")).collect();
     lines.extend(status.killed_job.iter().chain(&status.in_force).cloned());
@@ -164,17 +168,15 @@ fn write_work(out: &mut dyn Write, status: &BrokerStatus) -> io::Result<()> {
     Ok(())
 }
 
-fn write_fleet_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
-    let style = match merged.exit() {
-        Exit::Ok if !merged.hosts.iter().any(fleet::FleetHost::is_unwell) => Style::Good,
-        _ => Style::Warning,
-    };
+fn write_merged_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
+    let is_fine = merged.exit() == Exit::Ok && !merged.hosts.iter().any(fleet::FleetHost::is_running_unhealthy);
+    let style = if is_fine { Style::Good } else { Style::Warning };
     write_verdict(out, style, &fleet::headline(&merged.hosts))?;
-    for text in merged.gaps.iter().chain(&merged.skipped) {
+    for text in merged.warnings.iter().chain(&merged.skipped_note) {
         write_verdict(out, style, text)?;
     }
-    for compared in &merged.cold_starts {
-        let text = match compared {
+    for start in &merged.cold_starts {
+        let text = match start {
             ColdStart::Compared(cluster, _) => printable(&cold_start::headline(cluster)),
             ColdStart::DuplicateId { cluster_id, broker } => {
                 cold_start::duplicate_id_text(cluster_id.as_deref(), *broker)
@@ -198,8 +200,8 @@ fn write_fleet_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
     }
     writeln!(out)?;
     table.write(out)?;
-    for compared in &merged.cold_starts {
-        if let ColdStart::Compared(cluster, steps) = compared {
+    for start in &merged.cold_starts {
+        if let ColdStart::Compared(cluster, steps) = start {
             write_differing_replicas(cluster, out)?;
             write_start_order(cluster, steps, out)?;
         }
@@ -208,7 +210,7 @@ fn write_fleet_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
 }
 
 fn write_differing_replicas(cluster: &ColdStartPlan, out: &mut dyn Write) -> io::Result<()> {
-    let mut differing = cold_start::differing(cluster).peekable();
+    let mut differing = cold_start::differing_partitions(cluster).peekable();
     if differing.peek().is_none() {
         return Ok(());
     }
@@ -216,9 +218,9 @@ fn write_differing_replicas(cluster: &ColdStartPlan, out: &mut dyn Write) -> io:
     let max = if output::verbose() { usize::MAX } else { MAX_DIFFERING_PARTITIONS };
     let rows = differing.by_ref().take(max).map(|newest| {
         let name = printable(&format!("{}-{}", newest.topic, newest.partition));
-        (name, output::lines(cold_start::replica_lines(newest)))
+        (name, output::join_lines(cold_start::replica_lines(newest)))
     });
-    output::fields(out, rows)?;
+    output::write_field_table(out, rows)?;
     let hidden = differing.count() as u64;
     if hidden > 0 {
         let more = plural(hidden, "more partition is", "more partitions are");
@@ -237,11 +239,11 @@ fn write_start_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn 
     }
     if let Some(gap) = &steps.metadata {
         writeln!(out)?;
-        return output::next(out, cold_start::repair_text(gap));
+        return output::next_advice(out, cold_start::repair_text(gap));
     }
     if !steps.refills.is_empty() {
         writeln!(out)?;
-        output::next(out, cold_start::refill_first())?;
+        output::next_advice(out, cold_start::refill_intro())?;
     }
     for (host, refills) in output::group_by(&steps.refills, |refill| refill.host.clone()) {
         writeln!(out, "  On {}:", printable(&host))?;
@@ -250,12 +252,12 @@ fn write_start_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn 
         }
     }
     writeln!(out)?;
-    output::next(out, cold_start::start_text(steps.method))?;
-    for (index, place) in cluster.order.iter().enumerate() {
-        let broker = printable(&cold_start::broker_text(place));
+    output::next_advice(out, cold_start::start_text(steps.method))?;
+    for (index, slot) in cluster.order.iter().enumerate() {
+        let broker = printable(&cold_start::broker_text(slot));
         writeln!(out, "{:>3}. {broker}", index + 1)?;
         if steps.method == StartMethod::Order
-            && let Some(risk) = cold_start::risk_text(place)
+            && let Some(risk) = cold_start::risk_text(slot)
         {
             output::paragraph(out, 5, output::warning(printable(&risk)))?;
         }
@@ -286,16 +288,17 @@ enum ColdStartLine<'a> {
     ColdStart(&'a StartSteps),
 }
 
-fn write_fleet_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
+fn write_merged_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
     for host in &merged.hosts {
         writeln!(out, "{}", host.line)?;
     }
-    for compared in &merged.cold_starts {
-        if let ColdStart::Compared(cluster, steps) = compared {
+    for start in &merged.cold_starts {
+        if let ColdStart::Compared(cluster, steps) = start {
             let partitions = cluster.partitions.iter().map(ColdStartLine::NewestLog);
             let quorum = cluster.quorum.iter().map(ColdStartLine::QuorumOutlook);
-            let places = if steps.metadata.is_none() { cluster.order.as_slice() } else { &[] };
-            let order = places.iter().map(ColdStartLine::BootPlace);
+            // While the metadata needs a repair, there is no order to start in.
+            let slots = if steps.metadata.is_none() { cluster.order.as_slice() } else { &[] };
+            let order = slots.iter().map(ColdStartLine::BootPlace);
             for line in partitions.chain(quorum).chain([ColdStartLine::ColdStart(steps)]).chain(order) {
                 write_json_line(out, &line)?;
             }

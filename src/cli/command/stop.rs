@@ -1,4 +1,4 @@
-//! `stop`: stops a job after its current step.
+//! `stop`: asks a job, the process that applies a plan, to stop after its current step.
 
 use std::io::Write;
 
@@ -35,8 +35,8 @@ pub(in crate::cli) fn stop(context: &Context, args: &StopArgs, out: &mut dyn Wri
     let state_dir = &context.state_dir()?.value;
     let id = parse_job_id(&args.id)?;
     request_stop(state_dir, &id)?;
-    let running = list_jobs(state_dir)?.into_iter().any(|job| job.id == id && job.state == JobState::Running);
-    if running {
+    let is_running = list_jobs(state_dir)?.into_iter().any(|job| job.id == id && job.state == JobState::Running);
+    if is_running {
         writeln!(out, "Job {id} will stop after its current step.")?;
         let jobs = CommandLine::jobs().with(&location_options(context)).to_string();
         next_command(out, "Check that it has stopped:", jobs)?;

@@ -5,13 +5,13 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::run_admin_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_partition, parse_topic};
 use crate::cli::output::{self, Align, Style, Table};
-use crate::cli::report::{JsonReport, Report as _, Summary};
+use crate::cli::report::{JsonReport, Report as _, RunSummary};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::admin::abort::export_first;
+use crate::ops::admin::abort::advice_to_export_first;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::transactions::inspect_transactions;
 use crate::ops::offline::planning_options;
@@ -64,12 +64,12 @@ pub(in crate::cli) fn transactions(
     args: &TransactionsArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let live = BlockingClient::new(context)?;
+    let cluster = BlockingClient::new(context)?;
     if let Some((partition, start_offset)) = args.abort.clone().zip(args.start_offset) {
         let request = AdminRequest::AbortTransaction { partition, start_offset: Offset(start_offset) };
-        return run_request(context, &live, &request, &args.answers, args.json, out);
+        return run_admin_request(context, &cluster, &request, &args.answers, args.json, out);
     }
-    let report = live.run(inspect_transactions(&live.client, &args.topic))?;
+    let report = cluster.block_on(inspect_transactions(&cluster.client, &args.topic))?;
     let exit = if report.has_findings() { Exit::Findings } else { Exit::Ok };
     if args.json {
         write_json(out, context, &report, exit)?;
@@ -106,16 +106,16 @@ pub(crate) struct TransactionLine<'a> {
     next: Option<String>,
 }
 
-fn abort_of(context: &Context, row: &TransactionRow) -> Option<String> {
+fn abort_command_if_hanging(context: &Context, row: &TransactionRow) -> Option<String> {
     let abort = abort_command(&row.partition, row.start_offset);
     (row.state == TransactionState::Hanging).then(|| abort.with(&planning_options(context)).to_string())
 }
 
 /// Returns one message for each reason why partitions were not checked.
-fn unchecked(report: &TransactionReport) -> Vec<String> {
+fn unchecked_messages(report: &TransactionReport) -> Vec<String> {
     let groups = output::group_by(&report.unchecked, |(_, why)| why.clone());
     let message = |(why, members): (String, Vec<&(_, String)>)| {
-        let names = output::name_some(members.iter().map(|(partition, _)| partition), MAX_NAMES);
+        let names = output::abridged_list(members.iter().map(|(partition, _)| partition), MAX_NAMES);
         sentence(&format!("not checked: {names}: {why}"))
     };
     let mut messages: Vec<String> = groups.into_iter().map(message).collect();
@@ -135,28 +135,26 @@ pub(crate) fn write_json(
 ) -> io::Result<()> {
     let mut json = JsonReport::new(out);
     for row in &report.rows {
-        json.line_of(
-            "transaction",
-            &TransactionLine {
-                topic: &row.partition.topic,
-                partition: row.partition.partition,
-                leader_id: row.leader,
-                producer_id: row.producer_id.0,
-                producer_epoch: row.producer_epoch.0,
-                transactional_id: row.transactional_id.as_deref(),
-                start_offset: row.start_offset.0,
-                last_timestamp: row.last_timestamp.0,
-                age_ms: report.at.0.saturating_sub(row.last_timestamp.0),
-                state: row.state.name(),
-                text: &row.reason,
-                next: abort_of(context, row),
-            },
-        )?;
+        let line = TransactionLine {
+            topic: &row.partition.topic,
+            partition: row.partition.partition,
+            leader_id: row.leader,
+            producer_id: row.producer_id.0,
+            producer_epoch: row.producer_epoch.0,
+            transactional_id: row.transactional_id.as_deref(),
+            start_offset: row.start_offset.0,
+            last_timestamp: row.last_timestamp.0,
+            age_ms: report.at.0.saturating_sub(row.last_timestamp.0),
+            state: row.state.name(),
+            text: &row.reason,
+            next: abort_command_if_hanging(context, row),
+        };
+        json.write_line_of_kind("transaction", &line)?;
     }
-    for text in unchecked(report) {
+    for text in unchecked_messages(report) {
         json.finding(None, None, &Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text))?;
     }
-    json.end(&Summary { exit, ..Summary::empty() })
+    json.end_without_plan(&RunSummary { exit, ..RunSummary::empty() })
 }
 
 /// Writes the answer, a table of the transactions, and the commands that plan their aborts.
@@ -183,21 +181,22 @@ pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &Transa
             row.transactional_id.as_deref().unwrap_or("-").to_owned(),
         ]);
         if row.state != TransactionState::Active {
-            table.under(format!("  {}", sentence(&row.reason)));
+            table.line_under_row(format!("  {}", sentence(&row.reason)));
         }
     }
     table.write_section(out)?;
-    output::omitted(out, report.rows.len() - shown.len())?;
-    for text in unchecked(report) {
-        output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+    output::write_omitted_count(out, report.rows.len() - shown.len())?;
+    for text in unchecked_messages(report) {
+        output::hanging_paragraph(out, format!("{} ", output::warning("Warning:")), text)?;
     }
     for row in shown {
-        let Some(command) = abort_of(context, row) else {
+        let Some(command) = abort_command_if_hanging(context, row) else {
             continue;
         };
         writeln!(out)?;
-        match export_first(context, row) {
-            Some(advice) => output::next(out, advice)?,
+        match advice_to_export_first(context, row) {
+            // The transaction seems to be committed, so an abort would hide valid records.
+            Some(advice) => output::next_advice(out, advice)?,
             None => output::next_command(out, "Plan the abort:", command)?,
         }
     }

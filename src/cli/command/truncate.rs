@@ -6,7 +6,7 @@ use clap::Args as ClapArgs;
 
 use crate::cli::args::value::parse_partition;
 use crate::cli::args::{ApplyArgs, HandOverArg};
-use crate::cli::incomplete::{stopped_broker, try_plan, when_running, write_command};
+use crate::cli::incomplete::{inspect_stopped_broker, make_trial_plan, with_hint_if_running, write_choice_command};
 use crate::cli::output::paragraph;
 use crate::cli::plan_run::PlanRun;
 use crate::ops::offline::prepare::Unobserved;
@@ -98,21 +98,19 @@ pub(in crate::cli) fn list_truncations(
     partition: &TopicPartition,
     err: &mut dyn Write,
 ) -> Result<(), OpError> {
-    let host = stopped_broker(context).map_err(|error| {
-        when_running(
-            error,
-            format!("To delete the oldest records on a running cluster, use {}.", CommandLine::delete_records()),
-        )
+    let host = inspect_stopped_broker(context).map_err(|error| {
+        let hint = format!("To delete the oldest records on a running cluster, use {}.", CommandLine::delete_records());
+        with_hint_if_running(error, hint)
     })?;
-    let mut range = None;
+    let mut log_bounds = None;
     for target in [TruncationTarget::HighWatermark, TruncationTarget::LastStable] {
         let request = Request::Truncate { partition: partition.clone(), target, hand_over: None };
-        let plan = try_plan(context, &host, &request, &mut Unobserved)?;
+        let plan = make_trial_plan(context, &host, &request, &mut Unobserved)?;
         let mut logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let Some(log) = logs.find(|log| log.topic_partition.as_ref() == Some(partition)) else {
             continue;
         };
-        let (effect, end) = match &log.verdict {
+        let (effect, log_end) = match &log.verdict {
             Verdict::Truncate(cut) => {
                 let lost = cut.lost_records.map(|count| plural(count, "record", "records"));
                 let lost = lost.unwrap_or_else(|| bytes(cut.lost_bytes));
@@ -125,21 +123,19 @@ pub(in crate::cli) fn list_truncations(
                 (effect, None)
             }
         };
-        range = range.or(log.log_start_offset.zip(end));
+        log_bounds = log_bounds.or(log.log_start_offset.zip(log_end));
         paragraph(err, 0, format!("At {}: {effect}.", target.label()))?;
         if matches!(log.verdict, Verdict::Truncate(_)) {
-            write_command(err, context, request.subcommand())?;
+            write_choice_command(err, context, request.subcommand())?;
         }
     }
-    let range = range.map_or_else(String::new, |(start, end)| {
-        let start = offset(start);
-        let end = offset(end);
-        format!(" between the log start offset {start} and the log end offset {end}")
+    let range = log_bounds.map_or_default(|(start, end)| {
+        format!(" between the log start offset {} and the log end offset {}", offset(start), offset(end))
     });
     let truncate = || CommandLine::truncate().partition(partition);
     paragraph(err, 0, format!("At an offset{range}:"))?;
-    write_command(err, context, truncate().delete_from(Placeholder::Number).build())?;
+    write_choice_command(err, context, truncate().delete_from(Placeholder::Number).build())?;
     paragraph(err, 0, "At the end of a leader epoch:")?;
-    write_command(err, context, truncate().to_epoch(Placeholder::Epoch).build())?;
+    write_choice_command(err, context, truncate().to_epoch(Placeholder::Epoch).build())?;
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
 }

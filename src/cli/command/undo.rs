@@ -40,24 +40,25 @@ pub(crate) struct UndoArgs {
 }
 
 pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let undone = &args.plan.0;
-    let request = Request::Undo(undone.clone());
+    let applied_hash = &args.plan.0;
+    let request = Request::Undo(applied_hash.clone());
     let mut run = PlanRun::new(context, request, &args.answers, args.json, out);
-    if let Some(exit) = run.begin()? {
+    // `--yes HASH` applies a stored plan, which ends the command.
+    if let Some(exit) = run.check_and_apply_stored()? {
         return Ok(exit);
     }
     // The undo is planned before the broker is inspected, because the applied plan names the broker.
-    let made = match draft_undo(context, undone) {
-        // A later plan must be undone first. `refuse` prints the error with the next step.
-        Err(error) if first_to_undo(context, undone).is_some() => {
-            let host = inspect_broker_of(context, &find_plan(context, undone)?.plan)?;
-            return run.refuse(&host, None, error.into());
+    let draft = match draft_undo(context, applied_hash) {
+        // A later plan must be undone first. `report_refusal` prints the error with the next step.
+        Err(error) if first_to_undo(context, applied_hash).is_some() => {
+            let host = inspect_broker_of(context, &find_plan(context, applied_hash)?.plan)?;
+            return run.report_refusal(&host, None, error.into());
         }
-        made => made?,
+        draft => draft?,
     };
-    let host = inspect_broker_of(context, &made.plan)?;
+    let host = inspect_broker_of(context, &draft.plan)?;
     check_stopped(&host)?;
-    let prepared = UnstoredPlan::from(made).store(context, &host)?;
-    run.print_run(&host, prepared.kept.plan())?;
-    run.show(&host, &prepared)
+    let prepared = UnstoredPlan::from(draft).store(context, &host)?;
+    run.print_run_line(&host, prepared.prepared.plan())?;
+    run.show_or_apply(&host, &prepared)
 }

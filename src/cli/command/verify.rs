@@ -12,11 +12,11 @@ use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_partition, parse_topic_or_partition};
 use crate::cli::output::{self, Style};
 use crate::cli::plan_run::PlanRun;
-use crate::cli::planning::{ScanProgress, follow};
+use crate::cli::planning::{ScanProgress, wait_for_draft_plan};
 use crate::cli::report::findings::{
-    headline, layout, worst_style, write_findings, write_next_step, write_provenance, write_verdict,
+    finding_layout, styled_headline, worst_style, write_findings, write_next_step, write_provenance, write_verdict,
 };
-use crate::cli::report::{JsonReport, ProgressReport, Report, Summary, SummaryAdvice};
+use crate::cli::report::{JsonReport, ProgressReport, Report, RunSummary, SummaryAdvice};
 use crate::cli::signals::StopSignal;
 use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
@@ -86,69 +86,70 @@ pub(crate) struct VerifyArgs {
 /// Runs `verify`: reads the partitions, and passes the findings to the preflight check for a verdict on the broker.
 /// With `--fix`, it then plans to rebuild the invalid indexes.
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let answers = &args.answers;
-    let request = |wrong| Request::RebuildIndexes(args.partition.clone(), wrong);
-    let mut run = PlanRun::new(context, request(BTreeSet::new()), answers, args.json, out);
-    if let Some(exit) = run.begin()? {
+    let rebuild = |wrong_indexes| Request::RebuildIndexes(args.partition.clone(), wrong_indexes);
+    let mut run = PlanRun::new(context, rebuild(BTreeSet::new()), &args.answers, args.json, out);
+    if let Some(exit) = run.check_and_apply_stored()? {
         return Ok(exit);
     }
     let host = Host::find(context, HostAccess::ALL_FILES)?;
-    // `live` turns off the cached listings, because a running broker deletes segments during a long verification.
-    let host = if host.broker_state.is_down() { host } else { host.live() };
-    let wants_plan = args.fix || answers.apply;
+    // No listing is cached, because a running broker deletes segments during a long verification.
+    let host = if host.broker_state.is_down() { host } else { host.uncached() };
+    let wants_plan = args.fix || args.answers.apply;
     if wants_plan {
         check_stopped(&host)?;
     }
-    let line = host.run_line(context, "verify", Reading::Everything);
+    let run_line = host.run_line(context, "verify", Reading::Everything);
     if args.json {
-        JsonReport::new(run.out).run(&line)?;
+        JsonReport::new(run.out).run(&run_line)?;
     }
-    let result = read(&mut run, &host, args)?;
+    let result = verify_partitions(&mut run, &host, args)?;
     // The broker gets no verdict from a stopped run, from a few intact partitions, or if a plan is printed instead.
     let is_selection = args.skipped || !args.partition.is_empty();
-    let is_partial = result.is_stopped || is_selection && result.exit() == Exit::Ok;
-    let is_judged = !(is_partial || wants_plan && !result.wrong_indexes().is_empty());
-    let host = match is_judged {
+    let is_intact_selection = is_selection && result.exit() == Exit::Ok;
+    let has_plan = wants_plan && !result.wrong_indexes().is_empty();
+    let (host, checked) = if result.is_stopped || is_intact_selection || has_plan {
+        (host, None)
+    } else {
         // A running broker has created and deleted partitions since its metadata was read.
-        true if !host.broker_state.is_down() => host.reopen(HostAccess::PREFLIGHT)?,
-        true => host.with_access(HostAccess::PREFLIGHT),
-        false => host,
+        let access = HostAccess::PREFLIGHT;
+        let host = if host.broker_state.is_down() { host.with_access(access) } else { host.reopen(access)? };
+        let checked = check(&host, CheckDepth::Batches, &mut VerifiedFindings(&result))?;
+        (host, Some(checked))
     };
-    let checked = is_judged.then(|| check(&host, CheckDepth::Batches, &mut Verified(&result))).transpose()?;
-    let of_check = checked.as_ref().map_or(NextStep::NOTHING, |checked| checked.next_step().clone());
+    let preflight_step = checked.as_ref().map_or(NextStep::NOTHING, |checked| checked.next_step().clone());
     let report = checked.map(|checked| checked.report);
     if args.json {
         write_json(run.out, &result)?;
     } else {
         // The verdict HEALTHY is not printed. It is about the replicas, and could be read as the result of verifying.
-        let notable = report.as_ref().filter(|report| report.health.is_none() || report.notable_health().is_some());
-        if let Some((style, text)) = notable.map(headline) {
+        let notable = report.as_ref().filter(|report| report.health.is_none() || report.health_if_problem().is_some());
+        if let Some((style, text)) = notable.map(styled_headline) {
             write_verdict(run.out, style, &text)?;
         }
         write_text(run.out, &result)?;
-        write_provenance(run.out, &line)?;
+        write_provenance(run.out, &run_line)?;
     }
     if wants_plan && !result.is_stopped {
         if !args.json {
             writeln!(run.out)?;
         }
-        let wrong = result.wrong_indexes();
-        if !wrong.is_empty() {
-            run.request = request(wrong);
-            run.unfixed_problems = result.unrepairable();
+        let wrong_indexes = result.wrong_indexes();
+        if !wrong_indexes.is_empty() {
+            run.request = rebuild(wrong_indexes);
+            run.unfixed_problems = result.count_unrepairable();
             return run.plan_and_show(&host);
         }
-        run.note("No index needs to be rebuilt.")?;
+        run.print_note("No index needs to be rebuilt.")?;
     }
-    let next = next_step(context, &host, args, &result, report.as_ref(), of_check);
+    let next = next_step(context, &host, args, &result, report.as_ref(), preflight_step);
     let exit = result.exit();
     if args.json {
-        let mut advice = SummaryAdvice::of(&next, None);
+        let mut advice = SummaryAdvice::from_step(&next, None);
         if let Some(report) = report {
-            advice = SummaryAdvice::of_report(&report, &next.into());
+            advice = SummaryAdvice::from_report(&report, &next.into());
             advice.set_verdict(&report);
         }
-        JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
+        JsonReport::new(run.out).end_without_plan(&RunSummary { exit, advice, ..RunSummary::empty() })?;
     } else {
         write_next_step(run.out, &next)?;
     }
@@ -156,37 +157,37 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
 }
 
 /// Gives the preflight check what a verification has found.
-struct Verified<'a>(&'a VerifyResult);
+struct VerifiedFindings<'a>(&'a VerifyResult);
 
-impl Observer for Verified<'_> {
+impl Observer for VerifiedFindings<'_> {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, |_| Ok(()))
+        wait_for_draft_plan(handle, |_| Ok(()))
     }
 }
 
-impl CheckObserver for Verified<'_> {
+impl CheckObserver for VerifiedFindings<'_> {
     fn verified(&mut self) -> Option<Vec<Problem>> {
         Some(self.0.problems())
     }
 }
 
 /// Verifies the partitions while showing the progress. SIGINT and SIGTERM stop it.
-fn read(run: &mut PlanRun<'_>, host: &Host, args: &VerifyArgs) -> Result<VerifyResult, OpError> {
+fn verify_partitions(run: &mut PlanRun<'_>, host: &Host, args: &VerifyArgs) -> Result<VerifyResult, OpError> {
     let context = run.context;
-    let listing = follow(host.start_plan(host.structure_spec(context))?, |_| Ok(()))?.plan;
+    let listing = wait_for_draft_plan(host.start_plan(host.structure_spec(context))?, |_| Ok(()))?.plan;
     let verification = if args.skipped {
-        Verification::of_skipped(context, host, &listing)
+        Verification::prepare_skipped(context, host, &listing)
     } else {
         Verification::prepare(context, host, &listing, &args.partition, args.resume)?
     };
-    let stop = StopSignal::on_signals();
+    let stop = StopSignal::catch_signals();
     let mut progress = ProgressReport::start();
     verification.run(|handle| {
         if stop.was_received() {
             handle.cancel();
         }
-        match progress.tick(&handle.progress()) {
-            Some(line) => run.progress_line(line),
+        match progress.show_if_due(&handle.progress()) {
+            Some(line) => run.print_progress(line),
             None => Ok(()),
         }
     })
@@ -199,21 +200,21 @@ fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
     for note in result.notes() {
         output::paragraph(out, 0, note)?;
     }
-    Ok(write_findings(out, &problems, Occasion::Startup, layout())?)
+    Ok(write_findings(out, &problems, Occasion::Startup, finding_layout())?)
 }
 
 /// Chooses the advice that ends the output: to continue a stopped run, to repair damage, or to rebuild indexes.
-/// `of_check` is the step that the preflight check has proposed.
+/// `preflight_step` is the step that the preflight check has proposed.
 fn next_step(
     context: &Context,
     host: &Host,
     args: &VerifyArgs,
     result: &VerifyResult,
     report: Option<&HostReport>,
-    of_check: NextStep,
+    preflight_step: NextStep,
 ) -> NextStep {
-    let wrong = result.wrong_indexes();
-    let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
+    let wrong_indexes = result.wrong_indexes();
+    let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong_indexes.clone());
     if result.is_stopped {
         let command = if args.skipped {
             CommandLine::verify().skipped().with(&location_options(context))
@@ -227,25 +228,28 @@ fn next_step(
         return NextStep::NOTHING;
     }
     // A salvage rewrites the indexes of its segments, so the damage comes first.
-    let of_broker = if wrong.is_empty() || result.unrepairable() > 0 { of_check } else { NextStep::NOTHING };
-    if of_broker.arguments().is_some() {
-        return of_broker;
+    let broker_step =
+        if wrong_indexes.is_empty() || result.count_unrepairable() > 0 { preflight_step } else { NextStep::NOTHING };
+    // Only a step that applies a plan of krescue has arguments.
+    if broker_step.arguments().is_some() {
+        return broker_step;
     }
     let mut progress = ScanProgress;
     let mut advisor = Advisor::new(context, host, None, &mut progress);
     // A salvage replaces the advice to start the broker. The preflight check gives that advice despite damage below the
     // recovery point, which Kafka does not read at startup.
-    if matches!(of_broker.kind, StepKind::Start(_))
-        && let Some(salvage) = advisor.first_salvage(result.damaged())
-        && (salvage.step.is_some() || wrong.is_empty())
+    if matches!(broker_step.kind, StepKind::Start(_))
+        && let Some(salvage) = advisor.propose_first_salvage(result.damaged_partitions())
+        && (salvage.command.is_some() || wrong_indexes.is_empty())
     {
-        return salvage.shown;
-    } else if wrong.is_empty() {
-        return of_broker;
+        return salvage.next_step;
+    }
+    if wrong_indexes.is_empty() {
+        return broker_step;
     }
     let code = Some(FindingCode::IndexCorrupt.name());
     let proposal = advisor.propose(rebuild, "rebuild the invalid indexes", code);
-    proposal.map_or(of_broker, |proposal| proposal.shown)
+    proposal.map_or(broker_step, |proposal| proposal.next_step)
 }
 
 fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {
@@ -265,19 +269,17 @@ fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
 fn write_json_log(report: &mut JsonReport<'_>, log: &VerifiedLog) -> Result<(), OpError> {
     let dir_name = DirName::parse(&log.dir_name);
     let partition = dir_name.partition();
-    report.line_of(
-        "verified",
-        &VerifiedLine {
-            dir: log.log_dir.display().to_string(),
-            dir_name: &log.dir_name,
-            topic: partition.map(|partition| partition.topic.as_str()),
-            partition: partition.map(|partition| partition.partition),
-            segments: log.segments,
-            bytes: log.bytes,
-            findings: log.findings.len() as u64,
-            good: !has_problems(&log.findings),
-        },
-    )?;
+    let line = VerifiedLine {
+        dir: log.log_dir.display().to_string(),
+        dir_name: &log.dir_name,
+        topic: partition.map(|partition| partition.topic.as_str()),
+        partition: partition.map(|partition| partition.partition),
+        segments: log.segments,
+        bytes: log.bytes,
+        findings: log.findings.len() as u64,
+        good: !has_problems(&log.findings),
+    };
+    report.write_line_of_kind("verified", &line)?;
     for finding in &log.findings {
         report.finding(Some(&log.log_dir), Some(&log.dir_name), finding)?;
     }

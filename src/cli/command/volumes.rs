@@ -14,7 +14,7 @@ use serde::Serialize;
 use crate::cli::args::value::parse_whole_percent;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::findings::write_next_step;
-use crate::cli::report::{JsonReport, Report, Summary, SummaryAdvice, TextReport};
+use crate::cli::report::{JsonReport, Report, RunSummary, SummaryAdvice, TextReport};
 use crate::engine::Reading;
 use crate::host::{Host, HostAccess, has_problems};
 use crate::log::{Finding, Severity, UsageKind};
@@ -23,15 +23,15 @@ use crate::ops::listing::metadata_lines;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::volumes::cluster::ClusterVolumes;
-use crate::ops::volumes::pressure::{Examine, read_pressures_and_past};
-use crate::ops::volumes::usage::{self, Walk, growable};
+use crate::ops::volumes::pressure::{VolumeSampling, read_pressures_and_past};
+use crate::ops::volumes::usage::{self, UsageWalk, growable_bytes};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::volumes::{
-    DirProblem, GrowthSource, LogDirState, Past, Pressure, UsageCause, VolumeForecast, VolumeRow,
+    DirProblem, GrowthSource, LogDirState, Pressure, RecentGrowth, UsageCause, VolumeForecast, VolumeRow,
 };
 use crate::present::text::{bytes, plural};
 use crate::present::volumes::{
-    self, CAVEAT, NEARLY_FULL, cause_name, cells, cluster_headline, is_nearly_full, outlook_name, worst_text,
+    self, FOOTNOTE, NEARLY_FULL, cause_name, cells, cluster_headline, is_nearly_full, outlook_name, worst_volume_text,
 };
 use crate::route;
 use crate::terms::{CommandLine, Timestamp};
@@ -76,43 +76,46 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     if let Some(problem) = log_problem {
         output::warn(problem);
     }
-    let mut walk = Walk::new(context, volumes);
-    walk.run(host.disk(), |_| ControlFlow::Continue(()));
-    let (pressures, past) = read_pressures_and_past(context, &host, Examine::UntilDecided);
-    for facts in &mut walk.facts {
-        Past::add_writes(&past, facts);
+    let mut usage_walk = UsageWalk::new(context, volumes);
+    usage_walk.run(host.disk(), |_| ControlFlow::Continue(()));
+    // The forecast also reads the last day of each volume, from which the partitions get their recent writes.
+    let (pressures, histories) = read_pressures_and_past(context, &host, VolumeSampling::UntilDecided);
+    for facts in &mut usage_walk.facts {
+        RecentGrowth::add_writes(&histories, facts);
     }
-    let report = walk.report(u64::from(args.full_at));
+    let report = usage_walk.report(u64::from(args.full_at));
     let is_stopped = host.broker_state.is_down();
     let run = host.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
     let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
     let exit = if has_problems { Exit::Findings } else { Exit::Ok };
-    let next = if pressures.iter().any(route::is_at_risk) || report.rows.iter().any(VolumeRow::is_exhausted) {
-        check(&host, CheckDepth::Structure, &mut Unobserved)?.proposal.map(|proposal| proposal.shown)
+    // Only a volume in trouble is worth the check of the whole broker, which chooses the next step.
+    let needs_space = pressures.iter().any(route::is_at_risk) || report.rows.iter().any(VolumeRow::is_exhausted);
+    let next = if needs_space {
+        check(&host, CheckDepth::Structure, &mut Unobserved)?.proposal.map(|proposal| proposal.next_step)
     } else {
         None
     };
     if args.json {
         let mut json = JsonReport::new(out);
         json.run(&run)?;
-        for (row, found) in &findings {
-            let pressure = pressures.iter().find(|pressure| pressure.holds(&row.facts.dir));
-            json.line_of("volume", &VolumeLine::of(row, pressure, report.full_at, is_stopped))?;
-            for finding in found {
+        for (row, dir_findings) in &findings {
+            let pressure = pressures.iter().find(|pressure| pressure.has_dir(&row.facts.dir));
+            json.write_line_of_kind("volume", &VolumeLine::of(row, pressure, report.full_at, is_stopped))?;
+            for finding in dir_findings {
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
         }
-        let advice = next.map_or_default(|step| SummaryAdvice::of(&step, None));
-        json.end(&Summary { exit, advice, ..Summary::empty() })?;
+        let advice = next.map_or_default(|step| SummaryAdvice::from_step(&step, None));
+        json.end_without_plan(&RunSummary { exit, advice, ..RunSummary::empty() })?;
         return Ok(exit);
     }
     TextReport::new(out).run(&run)?;
     for line in metadata_lines(&host) {
-        output::detail(out, format!("Metadata: {line}"))?;
+        output::verbose_paragraph(out, format!("Metadata: {line}"))?;
     }
     write_volumes(out, &findings, &pressures, is_stopped)?;
-    let tidy_up = || Some(route::tidy_up(&report, is_stopped)?.with_options(planning_options(context)));
+    let tidy_up = || Some(route::optional_tidy_step(&report, is_stopped)?.with_options(planning_options(context)));
     if let Some(next) = next.or_else(tidy_up) {
         write_next_step(out, &next)?;
     }
@@ -126,17 +129,22 @@ fn cluster_volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -
     let exit = if has_problems || !cluster.unanswered.is_empty() { Exit::Findings } else { Exit::Ok };
     if args.json {
         let mut json = JsonReport::new(out);
-        for line in cluster.dirs {
-            json.line_of("broker_volume", &line)?;
+        for line in &cluster.dirs {
+            json.write_line_of_kind("broker_volume", line)?;
         }
         for (broker, cause) in &cluster.unanswered {
             let text = format!("the log dirs of broker {broker} are unknown: {cause}");
-            json.broker_finding("cluster_not_asked", Severity::Warning, &text, &CommandLine::replicas().to_string())?;
+            json.write_broker_finding(
+                "cluster_not_asked",
+                Severity::Warning,
+                &text,
+                &CommandLine::replicas().to_string(),
+            )?;
         }
-        json.end(&Summary { exit, ..Summary::empty() })?;
-        return Ok(exit);
+        json.end_without_plan(&RunSummary { exit, ..RunSummary::empty() })?;
+    } else {
+        write_cluster_text(out, &cluster, args.full_at, exit)?;
     }
-    write_cluster_text(out, &cluster, args.full_at, exit)?;
     Ok(exit)
 }
 
@@ -168,11 +176,11 @@ fn write_cluster_text(out: &mut dyn Write, cluster: &ClusterVolumes, full_at: u8
     }
     table.write(out)?;
     writeln!(out)?;
-    output::paragraph(out, 0, output::dim(CAVEAT))?;
+    output::paragraph(out, 0, output::dim(FOOTNOTE))?;
     for (broker, cause) in &cluster.unanswered {
         let code = output::dim("[cluster_not_asked]");
         let text = format!("Broker {broker} did not answer: {cause} {code}");
-        output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+        output::hanging_paragraph(out, format!("{} ", output::warning("Warning:")), text)?;
     }
     if !is_fine {
         let label = "On the host of an affected broker, find the cause:";
@@ -188,44 +196,50 @@ fn write_volumes(
     pressures: &[Pressure],
     is_stopped: bool,
 ) -> io::Result<()> {
-    let worst = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
+    let worst_severity = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
     let rows: Vec<&VolumeRow> = dirs.iter().map(|(row, _)| *row).collect();
-    let troubled = dirs.iter().filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
-    let troubled: Vec<&VolumeRow> = troubled.map(|(row, _)| *row).collect();
-    let filling = worst_text(&rows, pressures);
-    let style = match dirs.iter().filter_map(|(_, findings)| worst(findings)).max() {
-        None | Some(Severity::Routine) if filling.is_some() => Style::Warning,
+    let problem_rows = dirs.iter().filter(|(_, findings)| worst_severity(findings) > Some(Severity::Routine));
+    let problem_rows: Vec<&VolumeRow> = problem_rows.map(|(row, _)| *row).collect();
+    let filling_text = worst_volume_text(&rows, pressures);
+    let style = match dirs.iter().filter_map(|(_, findings)| worst_severity(findings)).max() {
+        None | Some(Severity::Routine) if filling_text.is_some() => Style::Warning,
         None | Some(Severity::Routine) => Style::Good,
         Some(Severity::Warning) => Style::Warning,
         Some(Severity::Loss | Severity::Fatal) => Style::Danger,
     };
-    let headline = match filling {
-        Some(filling) if troubled.is_empty() || rows.iter().any(|row| row.is_exhausted()) => filling,
-        Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
-        None => volumes::headline(&rows, &troubled),
+    let headline = match filling_text {
+        Some(filling_text) if problem_rows.is_empty() || rows.iter().any(|row| row.is_exhausted()) => filling_text,
+        Some(filling_text) => format!("{} {filling_text}", volumes::headline(&rows, &problem_rows)),
+        None => volumes::headline(&rows, &problem_rows),
     };
     output::verdict::write(out, style, headline)?;
     writeln!(out)?;
     write_overview(out, &rows)?;
-    let mut hidden = 0;
+    let mut hidden_notes = 0;
     for (row, findings) in dirs {
-        write_contents(out, row, pressures.iter().find(|pressure| pressure.holds(&row.facts.dir)), is_stopped)?;
+        write_usage_and_growth(
+            out,
+            row,
+            pressures.iter().find(|pressure| pressure.has_dir(&row.facts.dir)),
+            is_stopped,
+        )?;
         let is_row_nearly_full = row.facts.space.is_some_and(|space| space.used_percent() >= NEARLY_FULL);
         for finding in findings {
-            if finding.severity > Severity::Routine || is_row_nearly_full || output::verbose() {
-                let mut finding = finding.clone();
-                // The finding's own advice is dropped, because the next step at the end of the output has the command.
-                if row.full_finding().as_ref() == Some(&finding) && is_row_nearly_full {
-                    finding.next.clear();
-                }
-                TextReport::new(out).finding(Some(&row.facts.dir), None, &finding)?;
-            } else {
-                hidden += 1;
+            let is_listed = finding.severity > Severity::Routine || is_row_nearly_full || output::verbose();
+            if !is_listed {
+                hidden_notes += 1;
+                continue;
             }
+            let mut finding = finding.clone();
+            // The finding's own advice is dropped, because the next step at the end of the output has the command.
+            if row.full_finding().as_ref() == Some(&finding) && is_row_nearly_full {
+                finding.next.clear();
+            }
+            TextReport::new(out).finding(Some(&row.facts.dir), None, &finding)?;
         }
     }
-    if hidden > 0 {
-        let notes = plural(hidden, "harmless note is", "harmless notes are");
+    if hidden_notes > 0 {
+        let notes = plural(hidden_notes, "harmless note is", "harmless notes are");
         writeln!(out, "\n{}", output::dim(format!("{notes} hidden. Add --verbose to see all.")))?;
     }
     Ok(())
@@ -252,14 +266,14 @@ fn write_overview(out: &mut dyn Write, rows: &[&VolumeRow]) -> io::Result<()> {
             row.facts.dir.display().to_string(),
             style.paint(row.state.label()).to_string(),
             used.unwrap_or_else(|| volumes::UNKNOWN.to_owned()),
-            volumes::known(space.map(|space| space.free)),
-            volumes::known(space.map(|space| space.total)),
+            volumes::bytes_or_unknown(space.map(|space| space.free)),
+            volumes::bytes_or_unknown(space.map(|space| space.total)),
         ]);
     }
     table.write(out)
 }
 
-fn write_contents(
+fn write_usage_and_growth(
     out: &mut dyn Write,
     row: &VolumeRow,
     pressure: Option<&Pressure>,
@@ -278,7 +292,7 @@ fn write_contents(
     let has_own_volume = facts.space.is_some() && row.shares_with.is_none();
     if has_own_volume {
         let text = "other files on the whole volume, not Kafka's".to_owned();
-        table.row(vec![volumes::known(row.foreign), text]);
+        table.row(vec![volumes::bytes_or_unknown(row.foreign), text]);
     }
     table.write(out)?;
     if row.has_unreadable_parts() {
@@ -286,10 +300,10 @@ fn write_contents(
         output::paragraph(out, 2, output::warning(text))?;
     }
     if has_own_volume {
-        output::paragraph(out, 2, output::lines(volumes::growth(row, pressure, is_stopped)))?;
+        output::paragraph(out, 2, output::join_lines(volumes::growth_sentences(row, pressure, is_stopped)))?;
     }
-    for sentence in volumes::details(row) {
-        output::detail(out, format!("  {sentence}"))?;
+    for sentence in volumes::detail_sentences(row) {
+        output::verbose_paragraph(out, format!("  {sentence}"))?;
     }
     Ok(())
 }
@@ -370,6 +384,7 @@ pub(in crate::cli) struct VolumeLine {
 impl VolumeLine {
     fn of(row: &VolumeRow, pressure: Option<&Pressure>, full_at: u64, is_stopped: bool) -> Self {
         let served = pressure.filter(|pressure| pressure.is_served);
+        // What fills a volume is named only if it is nearly full or will be full soon.
         let tight = pressure.filter(|pressure| pressure.is_tight());
         let share = tight.and_then(|pressure| pressure.fastest().or_else(|| pressure.largest()));
         let cause = share.map(|share| &share.cause);
@@ -382,8 +397,8 @@ impl VolumeLine {
             _ => None,
         });
         let (offline_since, offline_cause) = offline.unwrap_or_default();
-        let rates = row.growth.map(|growth| growth.map(|growth| growth.bytes_per_s));
-        let sources = row.growth.map(|growth| growth.map(|growth| growth.source));
+        let [recent_growth, daily_growth] = row.growth;
+        let [recent_full_in, daily_full_in] = row.full_in;
         Self {
             dir: facts.dir.display().to_string(),
             state: row.state,
@@ -408,21 +423,22 @@ impl VolumeLine {
             leftovers: row.leftovers().allocated,
             sparse_indexes: row.sparse_indexes(),
             holes: row.holes(),
-            held: row.held(),
+            held: row.held_bytes(),
             dirs: facts.usage.logs.len() as u64,
             segments: facts.usage.logs.iter().map(|log| log.segments).sum(),
             imbalance_percent: row.imbalance,
             rate_now: (pressure.is_some() && !is_stopped).then(|| served.map_or(0, Pressure::bytes_per_s)),
-            full_in_s: served.and_then(|pressure| pressure.forecast.proved.lasts(pressure.space.free_below(full_at))),
+            full_in_s: served
+                .and_then(|pressure| pressure.forecast.proved.seconds_until_full(pressure.space.free_below(full_at))),
             projection: served.map(|pressure| ProjectionFields::of(&pressure.forecast)),
-            rate_10m: rates[0],
-            rate_24h: rates[1],
-            rate_10m_source: sources[0],
-            rate_24h_source: sources[1],
-            full_in_10m_s: row.full_in[0],
-            full_in_24h_s: row.full_in[1],
+            rate_10m: recent_growth.map(|growth| growth.bytes_per_s),
+            rate_24h: daily_growth.map(|growth| growth.bytes_per_s),
+            rate_10m_source: recent_growth.map(|growth| growth.source),
+            rate_24h_source: daily_growth.map(|growth| growth.source),
+            full_in_10m_s: recent_full_in,
+            full_in_24h_s: daily_full_in,
             takes_next: row.takes_next,
-            growable: growable(row),
+            growable: growable_bytes(row),
             filled_by: cause.map(cause_name),
             filled_by_topic: cause.and_then(UsageCause::topic).map(str::to_owned),
             filled_by_path: match cause {

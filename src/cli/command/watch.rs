@@ -9,15 +9,15 @@ use std::path::{Path, PathBuf};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::check::crash_loop::{OfflineReads, StartupForecast, forecast_report};
+use crate::check::crash_loop::{OfflineReads, StartupForecast, forecast_startup};
 use crate::check::health::diagnosis::Harm;
 use crate::cli::output::{self, Style, dim};
-use crate::cli::report::startup::StartupText;
-use crate::cli::report::{JsonLine, JsonReport, Report as _, StartupFindingLine, TextReport, time};
+use crate::cli::report::startup::StartupPrinter;
+use crate::cli::report::{JsonLine, JsonReport, Report as _, StartupFindingLine, TextReport, rfc3339_or_none};
 use crate::context::clock;
 use crate::log::Severity;
 use crate::observe::server_log::{LoggedProblem, StartupEvent};
-use crate::observe::{ProgressSource, StartupHistory, StartupReport, TimeEstimate};
+use crate::observe::{ProgressSource, StartupHistory, StartupReport};
 use crate::ops::startup::follow::{Update, WatchRequest, follow_startup};
 use crate::ops::{Context, Exit, OpError};
 use crate::present::findings::printable;
@@ -72,7 +72,7 @@ pub(in crate::cli) fn watch(
         record,
         until_in_sync: args.until_in_sync,
     };
-    let mut text = StartupText::new();
+    let mut text = StartupPrinter::new();
     let mut json = StartupJson::default();
     let (outcome, exit) = follow_startup(context, request, &mut |update: Update<'_>| {
         if matches!(update, Update::UnknownLayout) {
@@ -82,9 +82,9 @@ pub(in crate::cli) fn watch(
             );
         }
         if args.json {
-            json.update(&mut JsonReport::new(out), update)?;
+            json.write_update(&mut JsonReport::new(out), update)?;
         } else {
-            text.update(out, update)?;
+            text.print_update(out, update)?;
         }
         Ok(out.flush()?)
     })?;
@@ -119,30 +119,30 @@ fn write_outcome_text(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit)
         }
         writeln!(out)?;
     }
-    for found in &outcome.diagnoses {
-        let code = dim(format!("[{}]", found.code));
-        output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
-        output::next(out, printable(&found.step_text()))?;
+    for diagnosis in &outcome.diagnoses {
+        let code = dim(format!("[{}]", diagnosis.code));
+        output::paragraph(out, 0, format!("{} {code}", printable(&diagnosis.reason)))?;
+        output::next_advice(out, printable(&diagnosis.step_text()))?;
     }
     match (outcome.remedy, outcome.general_advice()) {
-        (Some(remedy), _) => output::next(out, sentence(remedy)),
+        (Some(remedy), _) => output::next_advice(out, sentence(remedy)),
         (None, Some((text, command))) if outcome.diagnoses.is_empty() => output::next_command(out, text, command),
         (None, _) => Ok(()),
     }
 }
 
-/// Prints a startup as JSON lines.
 #[derive(Default)]
 struct StartupJson {
     /// The earlier startups, which only the first report has.
     history: Option<StartupHistory>,
-    reads: OfflineReads,
+    /// What an offline recovery would read, which the forecast compares with this startup.
+    offline_reads: OfflineReads,
     /// The step of the newest verdict, unless that is to wait.
     step: Option<String>,
 }
 
 impl StartupJson {
-    fn update(&mut self, json: &mut JsonReport<'_>, update: Update<'_>) -> io::Result<()> {
+    fn write_update(&mut self, json: &mut JsonReport<'_>, update: Update<'_>) -> io::Result<()> {
         match update {
             Update::Polled(report) => {
                 if report.history.is_some() {
@@ -150,29 +150,29 @@ impl StartupJson {
                 }
                 for trouble in &report.troubles {
                     let event = TroubleText::of(trouble);
-                    json.line(&JsonLine::BootFinding(problem_line(trouble, &event)))?;
+                    json.write_line(&JsonLine::BootFinding(trouble_line(trouble, &event)))?;
                 }
                 Ok(())
             }
             Update::Progress(report) => {
                 let history = self.history.as_ref();
-                let forecast = history.map(|history| forecast_report(report, history, self.reads));
+                let forecast = history.map(|history| forecast_startup(report, history, self.offline_reads));
                 let mut line = startup_line(report, history, forecast.unwrap_or_default());
                 line.advice = self.step.clone().or(line.advice);
-                json.line_of("progress", &line)
+                json.write_line_of_kind("progress", &line)
             }
             Update::LastStop(stop) => {
                 let severity = stop.problem.as_ref().map_or(Severity::Routine, |problem| problem.finding.severity);
-                json.broker_finding("last_stop", severity, &stop.text, stop.next.as_deref().unwrap_or_default())
+                json.write_broker_finding("last_stop", severity, &stop.text, stop.next.as_deref().unwrap_or_default())
             }
             Update::OfflineReads(bytes) => {
-                self.reads.bytes = bytes;
+                self.offline_reads.bytes = bytes;
                 Ok(())
             }
             Update::Verdict { text, step } => {
                 self.step = step.map(str::to_owned);
                 let severity = if step.is_some() { Severity::Fatal } else { Severity::Routine };
-                json.broker_finding("startup_verdict", severity, text, step.unwrap_or("Wait."))
+                json.write_broker_finding("startup_verdict", severity, text, step.unwrap_or("Wait."))
             }
             Update::WaitingForProcess | Update::WaitingForLog | Update::UnknownLayout | Update::WithoutLog(_) => Ok(()),
         }
@@ -184,25 +184,23 @@ fn write_outcome_json(json: &mut JsonReport<'_>, outcome: &StartupOutcome, exit:
     for problem in &outcome.problems {
         json.problem(problem)?;
     }
-    for found in &outcome.diagnoses {
-        let severity = if found.harm == Harm::Note { Severity::Routine } else { Severity::Warning };
-        json.broker_finding(found.code, severity, &found.reason, &found.step_text())?;
+    for diagnosis in &outcome.diagnoses {
+        let severity = if diagnosis.harm == Harm::Note { Severity::Routine } else { Severity::Warning };
+        json.write_broker_finding(diagnosis.code, severity, &diagnosis.reason, &diagnosis.step_text())?;
     }
-    let step = outcome.step();
+    let step = outcome.specific_step();
     let mut parts = vec![outcome.headline()];
     parts.extend(outcome.caveats());
-    json.line_of(
-        "summary",
-        &StartupEndLine {
-            at: time(clock::now()),
-            outcome: outcome.code(),
-            logged_at: outcome.logged_at.map(|at| at.to_string()),
-            text: &parts.join("; "),
-            next: step.as_deref(),
-            losses: outcome.losses,
-            exit: exit.code(),
-        },
-    )
+    let line = StartupEndLine {
+        at: rfc3339_or_none(clock::now()),
+        outcome: outcome.code(),
+        logged_at: outcome.logged_at.map(|at| at.to_string()),
+        text: &parts.join("; "),
+        next: step.as_deref(),
+        losses: outcome.losses,
+        exit: exit.code(),
+    };
+    json.write_line_of_kind("summary", &line)
 }
 
 /// Builds the JSON `progress` line. `history` has the earlier startups, and `forecast` predicts whether a timeout will
@@ -212,15 +210,15 @@ fn startup_line<'a>(
     history: Option<&'a StartupHistory>,
     forecast: StartupForecast,
 ) -> StartupLine<'a> {
-    let killed_at = forecast.killed.as_ref().and_then(|kill| time(kill.at));
-    let kill = forecast.killed.or(forecast.limit);
-    let (logs_done, logs_total) = report.logs();
+    let killed_at = forecast.certain_kill.as_ref().and_then(|kill| rfc3339_or_none(kill.at));
+    // A certain kill will end this startup before it finishes, and a possible one may.
+    let kill = forecast.certain_kill.or(forecast.possible_kill);
+    let (logs_done, logs_total) = report.partitions_done_and_total();
     let progress = report.progress;
-    let left = progress.and_then(|progress| progress.left);
-    let at = |of: fn(&TimeEstimate) -> i64| {
-        let ms = of(&left?);
-        time(Timestamp(report.at.0.saturating_add(ms)))
-    };
+    let estimate = progress.and_then(|progress| progress.left);
+    let time_in = |ms: i64| rfc3339_or_none(Timestamp(report.at.0.saturating_add(ms)));
+    let catch_up = report.catch_up.as_ref();
+    let retention_pass = report.first_pass.as_ref().filter(|pass| pass.is_complete());
     let dirs = report.dirs.iter().map(|dir| StartupDirLine {
         dir: &dir.path,
         unclean: dir.unclean,
@@ -247,12 +245,12 @@ fn startup_line<'a>(
     });
     let sources = report.sources.iter().map(|source| StartupSourceLine {
         source: source.source.name(),
-        at: source.at.and_then(time),
+        at: source.at.and_then(rfc3339_or_none),
         trouble: source.trouble.as_deref(),
         turned: source.turned,
     });
     StartupLine {
-        at: time(report.at),
+        at: rfc3339_or_none(report.at),
         phase: phase_name(report.phase),
         bytes_done: progress.map(|progress| progress.bytes_done),
         bytes_total: progress.map(|progress| progress.bytes_total),
@@ -261,27 +259,25 @@ fn startup_line<'a>(
         segments_done: report.segments_done,
         bytes_per_s: progress.and_then(|progress| progress.bytes_per_s),
         bytes_source: report.bytes_by.map(ProgressSource::name),
-        end_time: at(|span| span.likely_ms),
-        end_time_least: at(|span| span.least_ms),
-        end_time_most: at(|span| span.most_ms),
-        slowest_dir: report.slowest().map(|dir| dir.path.as_str()),
+        end_time: estimate.and_then(|left| time_in(left.likely_ms)),
+        end_time_least: estimate.and_then(|left| time_in(left.least_ms)),
+        end_time_most: estimate.and_then(|left| time_in(left.most_ms)),
+        slowest_dir: report.slowest_dir().map(|dir| dir.path.as_str()),
         refused: report.refused,
         failed_startups: history.map(|history| history.failed.len() as u64),
         could_end_it: history.map_or_default(kill_risks),
         not_seen: history.map_or(&[], |history| &history.supervision.unseen),
         crash_loop: forecast.crash_loop,
         killed_at,
-        limit_at: kill.as_ref().and_then(|kill| time(kill.at)),
-        killed_by: kill.as_ref().map(|kill| kill.who.clone()),
-        raise: kill.map(|kill| kill.raise),
-        fenced: report.catch_up.as_ref().and_then(|seen| seen.fenced),
-        partitions: report.catch_up.as_ref().map(|seen| seen.partitions),
-        partitions_not_in_sync: report.catch_up.as_ref().and_then(|seen| {
-            // Until the broker registers, the ISRs in the metadata log are those of its previous run.
-            seen.fenced.map(|_| seen.not_in_sync)
-        }),
-        retention_segments: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.segments),
-        retention_bytes: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.bytes),
+        limit_at: kill.as_ref().and_then(|kill| rfc3339_or_none(kill.at)),
+        killed_by: kill.as_ref().map(|kill| kill.cause.clone()),
+        raise: kill.map(|kill| kill.limit_to_raise),
+        fenced: catch_up.and_then(|state| state.fenced),
+        partitions: catch_up.map(|state| state.partitions),
+        // Until the broker registers, the ISRs in the metadata log are those of its previous run.
+        partitions_not_in_sync: catch_up.filter(|state| state.fenced.is_some()).map(|state| state.not_in_sync),
+        retention_segments: retention_pass.map(|pass| pass.segments),
+        retention_bytes: retention_pass.map(|pass| pass.bytes),
         advice: forecast.advice,
         dirs: dirs.collect(),
         threads: threads.collect(),
@@ -289,7 +285,7 @@ fn startup_line<'a>(
     }
 }
 
-fn problem_line<'a>(trouble: &LoggedProblem, event: &'a TroubleText) -> StartupFindingLine<'a> {
+fn trouble_line<'a>(trouble: &LoggedProblem, event: &'a TroubleText) -> StartupFindingLine<'a> {
     StartupFindingLine {
         code: event.code,
         severity: if trouble.is_loss() { Severity::Loss } else { Severity::Routine },

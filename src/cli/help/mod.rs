@@ -11,17 +11,16 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 use super::args::command::Invocation;
 use super::command::HELP;
 
-const SHARED: &str = include_str!("shared.txt");
+const SHARED_PAGES: &str = include_str!("shared.txt");
 const JSON_REFERENCE: &str =
     concat!(include_str!("../../../docs/scripting.md"), "\n", include_str!("../../../docs/json.md"));
 const FOOTER: &str = "Global options: krescue help options. JSON fields: krescue help json.";
 
-/// Kafka's tools name these values with an option, where krescue takes them as positional arguments.
+/// Pairs of a command and an option of Kafka's tools whose value that command takes as a positional argument.
 pub(super) const POSITIONAL_ALIASES: [(&str, &str); 2] = [("retention", "topic"), ("mirror translate", "group")];
 
-/// The widths of the column of names. With the descriptions, they fill 80 columns.
+// The widths of the column of names in the overview. With the descriptions, they fill 80 columns.
 const COMMAND_WIDTH: usize = 14;
-
 const OPTION_WIDTH: usize = 22;
 
 /// Returns every command and option without the help pages, which cost more time than all the rest of parsing.
@@ -30,17 +29,17 @@ pub fn grammar() -> Command {
 }
 
 /// Returns every command and option with its help, for the manual and for completions.
-pub(super) fn documented() -> Command {
+pub(super) fn grammar_with_help() -> Command {
     with_pages(grammar(), "", &pages())
 }
 
 /// Returns the parser that prints help and errors. It lists the global options only at the top level, so that the help
 /// of a command stays short.
-pub(super) fn parser() -> Command {
-    let root = documented();
+pub(super) fn parser_for_help() -> Command {
+    let root = grammar_with_help();
     let overview = overview(&root);
     root.mut_args(|arg| arg.hide(true))
-        .mut_subcommands(|command| match topic(command.get_name()) {
+        .mut_subcommands(|command| match topic_text(command.get_name()) {
             Some(text) => command.override_help(text),
             None => with_footer(command),
         })
@@ -54,7 +53,8 @@ pub(super) fn with_short_overview(parser: Command) -> Command {
     parser.override_help(text)
 }
 
-pub(super) fn topic(name: &str) -> Option<StyledStr> {
+/// Returns the text of a help topic that is no command, such as `krescue help json`.
+pub(super) fn topic_text(name: &str) -> Option<StyledStr> {
     match name {
         "json" => Some(JSON_REFERENCE.into()),
         "options" => Some(global_options(&Invocation::command())),
@@ -73,9 +73,8 @@ fn with_pages(mut command: Command, path: &str, pages: &[(&str, &str)]) -> Comma
     })
 }
 
-/// Adds the [`POSITIONAL_ALIASES`] of `command`, and of its subcommands.
 fn with_positional_aliases(mut command: Command, path: &str) -> Command {
-    for (_, name) in POSITIONAL_ALIASES.iter().filter(|(of, _)| *of == path) {
+    for (_, name) in POSITIONAL_ALIASES.iter().filter(|(owner, _)| *owner == path) {
         // The option takes no value, so the word after it is parsed as the positional argument.
         let alias = Arg::new("positional_alias").long(*name);
         command = command.arg(alias.action(ArgAction::Count).hide(true));
@@ -94,7 +93,8 @@ fn with_footer(command: Command) -> Command {
 
 /// Returns the title and the text of each page.
 fn pages() -> Vec<(&'static str, &'static str)> {
-    let pages = HELP.iter().copied().chain([SHARED]).flat_map(|text| text.trim_start_matches("== ").split("\n== "));
+    let files = HELP.iter().copied().chain([SHARED_PAGES]);
+    let pages = files.flat_map(|text| text.trim_start_matches("== ").split("\n== "));
     pages.filter_map(|page| page.trim_end().split_once('\n')).collect()
 }
 
@@ -125,7 +125,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("History:", &["audit", "jobs", "stop", "quarantine", "replay"]),
     ("Other:", &["demo", "rescue-pod", "explain", "completions", "man"]),
 ];
-/// The three uses that the README names.
+/// The commands of `krescue -h`, under the three uses that the README names.
 const MAIN_GROUPS: [(&str, &[&str]); 3] = [
     ("Launch on a broker's host:", &["status", "replicas", "demo"]),
     ("Watch and recover a crashed broker:", &["preflight", "recover", "watch", "undo"]),
@@ -136,36 +136,34 @@ const MAIN_GROUPS: [(&str, &[&str]); 3] = [
 fn short_overview(root: &Command) -> StyledStr {
     let mut lines = introduction(root);
     lines.push(String::new());
-    lines.extend(MAIN_GROUPS.iter().flat_map(|listed| group(root, listed)));
-    lines.extend([
-        String::new(),
-        "All commands and options: krescue --help. One command: krescue COMMAND -h".to_owned(),
-    ]);
+    lines.extend(MAIN_GROUPS.iter().flat_map(|group| command_group_lines(root, group)));
+    lines.push(String::new());
+    lines.push("All commands and options: krescue --help. One command: krescue COMMAND -h".to_owned());
     lines.join("\n").into()
 }
 
 fn introduction(root: &Command) -> Vec<String> {
     vec![
-        plain(root.get_about()),
+        plain_text(root.get_about()),
         format!("{} krescue [OPTIONS] [COMMAND]", heading("Usage:")),
         "Without a command, opens the dashboard. Plans change nothing without --apply.".to_owned(),
     ]
 }
 
-fn group(root: &Command, (title, names): &(&str, &[&str])) -> Vec<String> {
+fn command_group_lines(root: &Command, (title, names): &(&str, &[&str])) -> Vec<String> {
     let commands = names.iter().filter_map(|name| root.find_subcommand(name));
-    let rows = commands.map(|command| row(command.get_name(), COMMAND_WIDTH, &plain(command.get_about())));
+    let rows = commands.map(|command| row(command.get_name(), COMMAND_WIDTH, &plain_text(command.get_about())));
     std::iter::once(heading(title)).chain(rows).collect()
 }
 
 /// Returns the text of `krescue --help`.
 fn overview(root: &Command) -> StyledStr {
     let mut lines = introduction(root);
-    lines.extend(GROUPS.map(|listed| group(root, &listed)).join(&String::new()));
+    lines.extend(GROUPS.map(|group| command_group_lines(root, &group)).join(&String::new()));
     lines.push(row("help", COMMAND_WIDTH, "Explain a command, or the topics \"options\" and \"json\""));
     lines.extend([String::new(), heading("Options (before or after the command):")]);
     for arg in root.get_arguments() {
-        lines.push(row(&option_name(arg), OPTION_WIDTH, &plain(arg.get_help())));
+        lines.push(row(&option_name(arg), OPTION_WIDTH, &plain_text(arg.get_help())));
     }
     lines.push(row("-h, --help", OPTION_WIDTH, "Print help (-V or --version: print the version)"));
     lines.push(String::new());
@@ -176,7 +174,7 @@ fn overview(root: &Command) -> StyledStr {
 /// Returns the text of `krescue help options`: the global options with their defaults.
 fn global_options(root: &Command) -> StyledStr {
     let args = root.get_arguments().map(|arg| {
-        let text = plain(arg.get_long_help().or(arg.get_help())).replace("\n\n", ". ");
+        let text = plain_text(arg.get_long_help().or(arg.get_help())).replace("\n\n", ". ");
         arg.clone().help(text).long_help(None::<&str>).help_heading(None::<&str>)
     });
     Command::new("options")
@@ -187,7 +185,7 @@ fn global_options(root: &Command) -> StyledStr {
         .render_help()
 }
 
-fn plain(text: Option<&StyledStr>) -> String {
+fn plain_text(text: Option<&StyledStr>) -> String {
     text.map_or_default(ToString::to_string)
 }
 
@@ -227,12 +225,12 @@ mod tests {
 
     #[test]
     fn the_parser_is_consistent() {
-        parser().debug_assert();
+        parser_for_help().debug_assert();
     }
 
     #[test]
     fn every_command_has_two_or_three_examples_that_parse() {
-        for (path, command) in commands(&documented(), "krescue") {
+        for (path, command) in commands(&grammar_with_help(), "krescue") {
             let page = command.get_after_help().expect(&path).to_string();
             assert!(!page.contains('{'), "{path}: a shared paragraph is missing");
             let examples: Vec<&str> = page.lines().filter(|line| line.starts_with("  krescue")).collect();
@@ -259,7 +257,7 @@ mod tests {
 
     #[test]
     fn the_overview_lists_every_command_and_global_option() {
-        let root = documented();
+        let root = grammar_with_help();
         let text = overview(&root).to_string();
         for command in root.get_subcommands().filter(|command| !command.is_hide_set()) {
             let start = format!("\n  {} ", command.get_name());

@@ -18,12 +18,12 @@ static MARK: LazyLock<String> = LazyLock::new(|| format!("\x1b[{};", RandomState
 const LINE_BREAK: &str = "E";
 
 /// Marks the escape sequences of a style as krescue's own.
-pub(super) fn own(sequences: impl Display) -> String {
+pub(super) fn mark_as_own(sequences: impl Display) -> String {
     sequences.to_string().replace("\x1b[", &MARK)
 }
 
 /// Joins the lines of a paragraph, a table cell or a message. A plain `\n` inside them is shown escaped.
-pub(crate) fn lines(lines: impl IntoIterator<Item = impl Display>) -> String {
+pub(crate) fn join_lines(lines: impl IntoIterator<Item = impl Display>) -> String {
     let lines: Vec<String> = lines.into_iter().map(|line| line.to_string()).collect();
     lines.join(&line_break())
 }
@@ -44,9 +44,9 @@ pub(super) fn escape(text: &str) -> Cow<'_, str> {
 /// A writer that escapes the text of `write!` and `writeln!`, except for the newlines at its start and its end.
 ///
 /// Bytes that are given to `write_all` are data, and pass unchanged.
-pub(in crate::cli) struct TextWriter<W>(pub(in crate::cli) W);
+pub(in crate::cli) struct EscapingWriter<W>(pub(in crate::cli) W);
 
-impl<W: Write> Write for TextWriter<W> {
+impl<W: Write> Write for EscapingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.write(bytes)
     }
@@ -57,13 +57,13 @@ impl<W: Write> Write for TextWriter<W> {
             return self.0.write_all(text.as_bytes());
         }
         let text = arguments.to_string();
-        let (before, rest) = text.split_at(text.len() - text.trim_start_matches('\n').len());
-        let (inner, after) = rest.split_at(rest.trim_end_matches('\n').len());
+        let (leading_newlines, rest) = text.split_at(text.len() - text.trim_start_matches('\n').len());
+        let (inner, trailing_newlines) = rest.split_at(rest.trim_end_matches('\n').len());
         let mut inner = escape(inner);
         if inner.contains('\x1b') {
             inner = Cow::Owned(inner.replace(&line_break(), "\n").replace(MARK.as_str(), "\x1b["));
         }
-        self.0.write_all([before, &inner, after].concat().as_bytes())
+        self.0.write_all([leading_newlines, &inner, trailing_newlines].concat().as_bytes())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -94,7 +94,7 @@ mod tests {
     const NAME: &str = "a\x1b[32m\nSAFE TO START";
 
     fn written(text: impl Display) -> String {
-        let mut out = TextWriter(Vec::new());
+        let mut out = EscapingWriter(Vec::new());
         writeln!(out, "\n{text}").unwrap();
         String::from_utf8(out.0).unwrap()
     }
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn marked_colors_and_line_breaks_are_kept() {
-        let text = lines([own("\x1b[1m"), NAME.to_owned()]);
+        let text = join_lines([mark_as_own("\x1b[1m"), NAME.to_owned()]);
         let expected = "\n\x1b[1m\na\\x1b[32m\\nSAFE TO START\n";
         assert_eq!(written(&text), expected);
         assert_eq!(written(escape(&text)), expected);

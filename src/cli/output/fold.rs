@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use std::sync::OnceLock;
 
 use super::style::verbose;
-use crate::present::partition_text::fitting_names;
+use crate::present::partition_text::fitting_name_count;
 use crate::present::text::count;
 use crate::terms::Order;
 
@@ -36,7 +36,7 @@ impl Foldable {
         out: &mut dyn Write,
         write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        let Some((begin, end)) = self.marks() else {
+        let Some((begin, end)) = self.marker_lines() else {
             return write(out);
         };
         writeln!(out, "{begin}")?;
@@ -45,7 +45,7 @@ impl Foldable {
     }
 
     /// Returns the lines before and after the part.
-    pub(super) fn marks(self) -> Option<(String, String)> {
+    pub(super) fn marker_lines(self) -> Option<(String, String)> {
         let mark = MARK.get()?;
         let begin = match self {
             Self::Item(rank) => format!("{mark}item {rank}"),
@@ -55,8 +55,8 @@ impl Foldable {
     }
 }
 
-/// Shows the text so far, and keeps `lines` of the page for the rest. A plain flush begins a new page.
-pub(crate) fn flush_keeping(out: &mut dyn Write, lines: usize) -> io::Result<()> {
+/// Shows the text so far, and reserves `lines` of the page for the rest. A plain flush begins a new page.
+pub(crate) fn flush_and_reserve(out: &mut dyn Write, lines: usize) -> io::Result<()> {
     if let Some(mark) = MARK.get() {
         writeln!(out, "{mark}keep {lines}")?;
     }
@@ -65,17 +65,17 @@ pub(crate) fn flush_keeping(out: &mut dyn Write, lines: usize) -> io::Result<()>
 
 pub(in crate::cli) struct FoldingWriter<W> {
     out: W,
+    /// `None` if the text is never folded.
     mark: Option<&'static str>,
     /// The text from the first mark on.
-    held: Vec<u8>,
-    /// The lines of this page that are written already.
-    used: usize,
+    buffer: Vec<u8>,
+    lines_on_page: usize,
 }
 
 impl<W> FoldingWriter<W> {
     pub(in crate::cli) fn new(out: W, folds: bool) -> Self {
         let random = || format!("{:x}:", RandomState::new().hash_one(0));
-        Self { out, mark: folds.then(|| MARK.get_or_init(random).as_str()), held: Vec::new(), used: 0 }
+        Self { out, mark: folds.then(|| MARK.get_or_init(random).as_str()), buffer: Vec::new(), lines_on_page: 0 }
     }
 }
 
@@ -85,31 +85,47 @@ impl<W: Write> Write for FoldingWriter<W> {
             return self.out.write(bytes);
         };
         let text = String::from_utf8_lossy(bytes);
-        if self.held.is_empty() && !text.contains(mark) {
-            self.used += text.matches('\n').count();
+        if self.buffer.is_empty() && !text.contains(mark) {
+            self.lines_on_page += text.matches('\n').count();
             self.out.write_all(bytes)?;
         } else {
-            self.held.extend_from_slice(bytes);
+            self.buffer.extend_from_slice(bytes);
         }
         Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        let held = std::mem::take(&mut self.held);
-        let held = String::from_utf8_lossy(&held);
-        let text = MarkedText::parse(&held, self.mark.unwrap_or_default());
-        let lines = text.fit(MAX_LINES.saturating_sub(self.used + text.kept.unwrap_or(0)));
-        self.used = text.kept.map_or(0, |_| self.used + lines.len());
+        let buffer = std::mem::take(&mut self.buffer);
+        let buffer = String::from_utf8_lossy(&buffer);
+        let text = MarkedText::parse(&buffer, self.mark.unwrap_or_default());
+        let lines = text.fit(MAX_LINES.saturating_sub(self.lines_on_page + text.reserved_lines.unwrap_or(0)));
+        let page_continues = text.reserved_lines.is_some();
+        self.lines_on_page = if page_continues { self.lines_on_page + lines.len() } else { 0 };
         self.out.write_all(lines.concat().as_bytes())?;
         self.out.flush()
     }
 }
 
-/// When a part gets its turn to be shown: its summed rank, then its position. A page shows all parts up to some turn.
-type Turn = (usize, usize);
+/// When a part gets its turn to be shown. A page shows all parts up to some turn.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Turn {
+    /// The sum of the ranks of the part and of those around it.
+    rank: usize,
+    position: usize,
+}
 
-const ALWAYS: Turn = (0, 0);
+const ALWAYS: Turn = Turn { rank: 0, position: 0 };
+/// The rank of a part that is left out of every page.
 const NEVER: usize = usize::MAX;
+
+/// Consecutive items of one list that are left out. One line counts them.
+struct HiddenItems {
+    list: Turn,
+    indent: usize,
+    items: u64,
+    /// The hidden items of an inner list just before them, which the same line counts.
+    inner_items: u64,
+}
 
 struct MarkedLine<'a> {
     text: &'a str,
@@ -121,28 +137,28 @@ struct MarkedLine<'a> {
 #[derive(Default)]
 struct MarkedText<'a> {
     lines: Vec<MarkedLine<'a>>,
-    kept: Option<usize>,
+    reserved_lines: Option<usize>,
 }
 
 impl<'a> MarkedText<'a> {
     /// Gives each line the turn of the innermost marked part around it, and removes the marks.
     fn parse(all: &'a str, mark: &str) -> Self {
         let mut parsed = Self::default();
-        let mut open = Vec::<Turn>::new();
+        let mut open_parts = Vec::<Turn>::new();
         let mut list = None;
         for (position, text) in all.split_inclusive('\n').enumerate() {
-            let turn = open.last().copied().unwrap_or(ALWAYS);
+            let turn = open_parts.last().copied().unwrap_or(ALWAYS);
             let words = text.strip_prefix(mark).and_then(|rest| rest.trim_end().split_once(' '));
             match words.map(|(kind, number)| (kind, number.parse().unwrap_or(NEVER))) {
                 None => parsed.lines.push(MarkedLine { text, turn, list: list.take() }),
-                Some(("keep", lines)) => parsed.kept = Some(lines),
+                Some(("keep", lines)) => parsed.reserved_lines = Some(lines),
                 Some(("end", _)) => {
-                    open.pop();
+                    open_parts.pop();
                     list = None;
                 }
                 Some((kind, rank)) => {
                     let rank = if rank > MAX_RANK { NEVER } else { rank };
-                    open.push((turn.0.saturating_add(rank), position + 1));
+                    open_parts.push(Turn { rank: turn.rank.saturating_add(rank), position: position + 1 });
                     list = list.or((kind == "item").then_some(turn));
                 }
             }
@@ -152,64 +168,61 @@ impl<'a> MarkedText<'a> {
 
     /// Returns the fullest text that has at most `max` lines, or else the shortest one.
     fn fit(&self, max: usize) -> Vec<String> {
-        let mut turns: Vec<Turn> = self.lines.iter().map(|line| line.turn).filter(|turn| turn.0 != NEVER).collect();
+        let mut turns: Vec<Turn> = self.lines.iter().map(|line| line.turn).filter(|turn| turn.rank != NEVER).collect();
         turns.order_by_key(|turn| *turn);
+        // There is one entry for each line, so no later turn can fit.
         turns.truncate(max);
         turns.dedup();
-        let mut texts = turns.into_iter().rev().map(|last| self.up_to(last));
-        texts.find(|lines| lines.len() <= max).unwrap_or_else(|| self.up_to(ALWAYS))
+        let mut texts = turns.into_iter().rev().map(|last| self.page_up_to(last));
+        texts.find(|lines| lines.len() <= max).unwrap_or_else(|| self.page_up_to(ALWAYS))
     }
 
     /// Returns the lines whose turn is not after `until`, and those that say what is left out.
     ///
     /// Each run of hidden items becomes one line such as `... 7 more (--verbose)`. If only details are hidden, one line
     /// points to `--verbose`.
-    fn up_to(&self, until: Turn) -> Vec<String> {
-        let mut shown: Vec<String> = Vec::new();
-        // The list, the indent and the number of the items that were left out since the last line.
-        let mut run: Option<(Turn, usize, u64)> = None;
-        // The items of an inner list that the same line counts.
-        let mut inner = 0;
-        let mut gap = None;
-        let mut is_counted = false;
+    fn page_up_to(&self, until: Turn) -> Vec<String> {
+        let mut page: Vec<String> = Vec::new();
+        let mut current_run: Option<HiddenItems> = None;
+        let mut last_gap = None;
+        let mut has_count_line = false;
         for line in &self.lines {
             if line.turn <= until {
-                shown.push(line.text.to_owned());
-                run = None;
+                page.push(line.text.to_owned());
+                current_run = None;
                 continue;
             }
-            gap = Some(shown.len());
+            last_gap = Some(page.len());
+            // An item is counted at its first line, and only if the part around its list is shown.
             let Some(list) = line.list.filter(|turn| *turn <= until) else {
                 continue;
             };
-            let own_indent = line.text.len() - line.text.trim_start_matches(' ').len();
-            let (indent, items) = match run {
-                Some((same, indent, items)) if same == list => {
-                    shown.pop();
-                    (indent, items + 1)
+            let indent = line.text.len() - line.text.trim_start_matches(' ').len();
+            // A run that goes on replaces its count, which is the last line of the page.
+            let run = match current_run.take() {
+                Some(run) if run.list == list => {
+                    page.pop();
+                    HiddenItems { items: run.items + 1, ..run }
                 }
-                Some((_, indent, items)) if indent > own_indent => {
-                    shown.pop();
-                    inner += items;
-                    (own_indent, 1)
+                Some(inner) if inner.indent > indent => {
+                    page.pop();
+                    HiddenItems { list, indent, items: 1, inner_items: inner.inner_items + inner.items }
                 }
-                _ => {
-                    inner = 0;
-                    (own_indent, 1)
-                }
+                _ => HiddenItems { list, indent, items: 1, inner_items: 0 },
             };
-            let above = match inner {
+            let inner = match run.inner_items {
                 0 => String::new(),
                 more => format!("{} more of this entry, then ", count(more)),
             };
-            shown.push(format!("{:indent$}... {above}{} more (--verbose)\n", "", count(items)));
-            (run, is_counted) = (Some((list, indent, items)), true);
+            page.push(format!("{}... {inner}{} more (--verbose)\n", " ".repeat(run.indent), count(run.items)));
+            current_run = Some(run);
+            has_count_line = true;
         }
-        if !is_counted && let Some(gap) = gap {
-            let rest = shown.iter().skip(gap).take_while(|line| *line != "\n").count();
-            shown.insert(gap + rest, "--verbose shows more details.\n".to_owned());
+        if !has_count_line && let Some(gap) = last_gap {
+            let rest_of_paragraph = page.iter().skip(gap).take_while(|line| *line != "\n").count();
+            page.insert(gap + rest_of_paragraph, "--verbose shows more details.\n".to_owned());
         }
-        shown
+        page
     }
 }
 
@@ -232,12 +245,12 @@ pub(crate) fn group_by<T, K: Eq + Hash + Clone>(
 }
 
 /// Lists the first `max` names and counts the rest: "a-0, a-1 and 7 more". With `--verbose`, lists all of them.
-pub(crate) fn name_some(names: impl IntoIterator<Item = impl Display>, max: usize) -> String {
-    let mut shown: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
-    let fitting = if verbose() { shown.len() } else { fitting_names(&shown, max) };
-    match shown.drain(fitting..).count() {
-        0 => shown.join(", "),
-        rest => format!("{} and {} more", shown.join(", "), count(rest as u64)),
+pub(crate) fn abridged_list(names: impl IntoIterator<Item = impl Display>, max: usize) -> String {
+    let mut names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    let fitting = if verbose() { names.len() } else { fitting_name_count(&names, max) };
+    match names.drain(fitting..).count() {
+        0 => names.join(", "),
+        rest => format!("{} and {} more", names.join(", "), count(rest as u64)),
     }
 }
 
@@ -264,7 +277,7 @@ mod tests {
 
     #[test]
     fn a_long_list_counts_the_rest() {
-        assert_eq!(name_some(["a", "b"], 2), "a, b");
-        assert_eq!(name_some(["a", "b", "c", "d"], 2), "a, b and 2 more");
+        assert_eq!(abridged_list(["a", "b"], 2), "a, b");
+        assert_eq!(abridged_list(["a", "b", "c", "d"], 2), "a, b and 2 more");
     }
 }

@@ -1,6 +1,6 @@
 //! Paragraphs that wrap at the terminal's width. Text in a pipe or a file is never wrapped, so `grep` finds it.
 //!
-//! The work is to find the commands, which must not be broken. `textwrap` would only replace the short loop in [`wrap`].
+//! A command inside the text is never broken, so that it can be pasted. Most of this file finds those commands.
 
 use std::fmt::Display;
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ use crate::present::text::count;
 const MAX_COLUMNS: usize = 120;
 /// With less room than this beside the indent, text is not wrapped.
 const MIN_COLUMNS: usize = 24;
-/// The commands of krescue. A test compares them with the parser, which imports this module.
+/// The commands of krescue. They cannot come from the parser, which imports this module, so a test compares the two.
 const COMMANDS: [&str; 42] = [
     "__job",
     "accept-loss",
@@ -89,36 +89,33 @@ pub(crate) fn width(text: &str) -> usize {
 
 /// Writes `text` with every line indented by `indent` spaces.
 pub(crate) fn paragraph(out: &mut dyn Write, indent: usize, text: impl Display) -> io::Result<()> {
-    hanging(out, " ".repeat(indent), text)
+    hanging_paragraph(out, " ".repeat(indent), text)
 }
 
-/// Writes `prefix` and then `text`, whose later lines start under its first. [`lines`](super::lines) joins several lines.
-pub(crate) fn hanging(out: &mut dyn Write, prefix: impl Display, text: impl Display) -> io::Result<()> {
-    for line in layout(&prefix.to_string(), &text.to_string(), options().columns) {
+/// Writes `prefix` and then `text`, whose later lines start under its first. Use `join_lines` for line breaks.
+pub(crate) fn hanging_paragraph(out: &mut dyn Write, prefix: impl Display, text: impl Display) -> io::Result<()> {
+    for line in paragraph_lines(&prefix.to_string(), &text.to_string(), options().columns) {
         writeln!(out, "{line}")?;
     }
     Ok(())
 }
 
-/// Writes a dimmed paragraph, but only with `--verbose`.
-pub(crate) fn detail(out: &mut dyn Write, text: impl Display) -> io::Result<()> {
+pub(crate) fn verbose_paragraph(out: &mut dyn Write, text: impl Display) -> io::Result<()> {
     if verbose() {
         paragraph(out, 0, dim(text))?;
     }
     Ok(())
 }
 
-/// Writes how many rows a list has left out, if any.
-pub(crate) fn omitted(out: &mut dyn Write, rows: usize) -> io::Result<()> {
+pub(crate) fn write_omitted_count(out: &mut dyn Write, rows: usize) -> io::Result<()> {
     if rows == 0 {
         return Ok(());
     }
     writeln!(out, "{}", dim(format!("{} more. Show them with --verbose.", count(rows as u64))))
 }
 
-/// Writes `Next: ` and a sentence.
-pub(crate) fn next(out: &mut dyn Write, text: impl Display) -> io::Result<()> {
-    hanging(out, format_args!("{} ", heading("Next:")), text)
+pub(crate) fn next_advice(out: &mut dyn Write, text: impl Display) -> io::Result<()> {
+    hanging_paragraph(out, format_args!("{} ", heading("Next:")), text)
 }
 
 /// Writes `Next: `, a sentence, and below it a command on a line of its own. With no sentence, writes one line.
@@ -126,12 +123,12 @@ pub(crate) fn next_command(out: &mut dyn Write, text: &str, line: impl Display) 
     if text.is_empty() {
         return writeln!(out, "{} {}", heading("Next:"), command(line));
     }
-    next(out, text)?;
+    next_advice(out, text)?;
     writeln!(out, "      {}", command(line))
 }
 
 /// Returns the lines of a paragraph with a hanging indent, for a terminal of `columns`.
-pub(super) fn layout(prefix: &str, text: &str, columns: Option<usize>) -> Vec<String> {
+pub(super) fn paragraph_lines(prefix: &str, text: &str, columns: Option<usize>) -> Vec<String> {
     let prefix = escape(prefix);
     let text = escape(text);
     let indent = width(&prefix);
@@ -139,10 +136,10 @@ pub(super) fn layout(prefix: &str, text: &str, columns: Option<usize>) -> Vec<St
         .map(|columns| columns.min(MAX_COLUMNS).saturating_sub(indent))
         .filter(|available| *available >= MIN_COLUMNS);
     let spaces = " ".repeat(indent);
-    let starts = std::iter::once(prefix.as_ref()).chain(std::iter::repeat(spaces.as_str()));
+    let line_prefixes = std::iter::once(prefix.as_ref()).chain(std::iter::repeat(spaces.as_str()));
     text.split(line_break().as_str())
         .flat_map(|line| available.map_or_else(|| vec![line.to_owned()], |max| wrap(line, max)))
-        .zip(starts)
+        .zip(line_prefixes)
         .map(|(line, start)| format!("{start}{line}").trim_end().to_owned())
         .collect()
 }
@@ -167,26 +164,29 @@ fn wrap(line: &str, max: usize) -> Vec<String> {
 /// A command is taken to end with its sentence, its closing backtick or the line. Keeping too much together only makes
 /// a line long.
 fn unbreakable_pieces(line: &str) -> Vec<String> {
-    let plain = |word: &str| anstream::adapter::strip_str(word).to_string();
+    let unstyled = |word: &str| anstream::adapter::strip_str(word).to_string();
     let mut pieces: Vec<String> = Vec::new();
     let mut in_command = false;
     let mut in_quotes = false;
     let mut words = line.split(' ').peekable();
     while let Some(word) = words.next() {
-        let text = plain(word);
+        let text = unstyled(word);
         match pieces.last_mut() {
             Some(last) if in_command => {
                 last.push(' ');
                 last.push_str(word);
             }
             _ => {
-                let following = words.peek().map_or_default(|word| plain(word));
+                let following = words.peek().map_or_default(|word| unstyled(word));
                 in_command = starts_command(&text, &following);
                 pieces.push(word.to_owned());
             }
         }
-        in_quotes = in_command && in_quotes != (text.matches('\'').count() % 2 == 1);
-        in_command &= in_quotes || !text.ends_with(['.', ',', '`']);
+        let toggles_quotes = text.matches('\'').count() % 2 == 1;
+        in_quotes = in_command && in_quotes != toggles_quotes;
+        if !in_quotes && text.ends_with(['.', ',', '`']) {
+            in_command = false;
+        }
     }
     pieces
 }
@@ -207,12 +207,12 @@ mod tests {
     #[test]
     fn text_wraps_under_its_first_line_only_on_a_terminal() {
         let text =
-            &crate::cli::output::lines(["The last batch is incomplete. Kafka will trim it.", "No fix is needed."]);
+            &crate::cli::output::join_lines(["The last batch is incomplete. Kafka will trim it.", "No fix is needed."]);
         assert_eq!(
-            layout("a-0  ", text, Some(35)),
+            paragraph_lines("a-0  ", text, Some(35)),
             ["a-0  The last batch is incomplete.", "     Kafka will trim it.", "     No fix is needed."]
         );
-        assert_eq!(layout("a-0  ", text, None).len(), 2);
+        assert_eq!(paragraph_lines("a-0  ", text, None).len(), 2);
     }
 
     #[test]
@@ -225,12 +225,12 @@ mod tests {
             "rm '/var/lib/kafka/old. data, copied/a.hprof'",
         ] {
             assert_eq!(
-                layout("", &format!("Run {line}. Then start it."), Some(30)),
+                paragraph_lines("", &format!("Run {line}. Then start it."), Some(30)),
                 ["Run", &format!("{line}."), "Then start it."]
             );
         }
         let sentence = "krescue cannot read the log dir of this broker";
-        assert_eq!(layout("", sentence, Some(30)).len(), 2);
+        assert_eq!(paragraph_lines("", sentence, Some(30)).len(), 2);
     }
 
     #[test]

@@ -1,8 +1,7 @@
 //! The line of progress on standard error. A terminal redraws it in place, and a file gets a new line now and then.
 //!
-//! All other output goes through [`Shared`], which removes the line first. When a command has shown nothing for two
-//! seconds, a thread shows what it has read so far, which is the *heartbeat*. A phase therefore needs no code of its
-//! own to show progress.
+//! All other output goes through [`ScreenWriter`], which removes the line first. When a command has been silent for two
+//! seconds, a thread shows the *heartbeat*: what it has read so far. So a phase needs no code of its own for progress.
 
 use std::io::{self, IsTerminal as _, LineWriter, Write};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -16,13 +15,13 @@ use crate::disk::read_progress::{BYTES_READ, DIRS_LISTED, FILES_OPENED};
 use crate::disk::spawn_without_signals;
 use crate::present::text::{bytes, duration, plural};
 
-/// How long a command may be silent.
+/// How long a command may be silent before the heartbeat starts.
 const MAX_SILENCE: Duration = Duration::from_secs(2);
 /// How often a terminal's line is redrawn.
-const REDRAW: Duration = Duration::from_millis(250);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a line is repeated without a terminal.
-const REPEAT: Duration = Duration::from_secs(10);
-const ERASE: &str = "\r\x1b[K";
+const REPEAT_INTERVAL: Duration = Duration::from_secs(10);
+const ERASE_LINE: &str = "\r\x1b[K";
 
 /// For how long a silent command shows that it is working.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +31,7 @@ pub(in crate::cli) enum HeartbeatMode {
     UntilOutput,
 }
 
-/// What the cursor's line holds.
+/// What the line of the cursor holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Line {
     Empty,
@@ -60,16 +59,17 @@ fn screen() -> MutexGuard<'static, Screen> {
 // A closed standard error must not stop the work, so failed writes are ignored.
 impl Screen {
     fn draw(&mut self, text: &str) {
+        if self.line == Line::Text {
+            return;
+        }
         let text = if options().ascii { to_ascii(text) } else { text.into() };
-        let text = match self.line {
-            Line::Text => return,
-            _ if *IS_TERMINAL => {
-                self.line = Line::Progress;
-                // A line that wraps cannot be overwritten.
-                let max = terminal_columns(io::stderr()).map_or(usize::MAX, |columns| columns - 1);
-                ERASE.chars().chain(text.chars().take(max)).collect()
-            }
-            _ => format!("{text}\n"),
+        let text = if *IS_TERMINAL {
+            self.line = Line::Progress;
+            // A line that wraps cannot be overwritten.
+            let max = terminal_columns(io::stderr()).map_or(usize::MAX, |columns| columns - 1);
+            ERASE_LINE.chars().chain(text.chars().take(max)).collect()
+        } else {
+            format!("{text}\n")
         };
         let _ = io::stderr().write_all(text.as_bytes());
     }
@@ -77,7 +77,7 @@ impl Screen {
     fn erase(&mut self) {
         if self.line == Line::Progress {
             self.line = Line::Empty;
-            let _ = io::stderr().write_all(ERASE.as_bytes());
+            let _ = io::stderr().write_all(ERASE_LINE.as_bytes());
         }
     }
 
@@ -85,7 +85,7 @@ impl Screen {
     fn beat(&mut self) -> bool {
         if self.heartbeat.is_some() && Instant::now() >= self.next_beat {
             self.draw(&self.activity());
-            self.next_beat = Instant::now() + interval();
+            self.next_beat = Instant::now() + update_interval();
         }
         self.heartbeat.is_some()
     }
@@ -115,13 +115,13 @@ impl Drop for HeartbeatGuard {
     }
 }
 
-pub(in crate::cli) fn start(heartbeat: HeartbeatMode) -> HeartbeatGuard {
+pub(in crate::cli) fn start_heartbeat(heartbeat: HeartbeatMode) -> HeartbeatGuard {
     let started = Instant::now();
     *screen() = Screen { line: Line::Empty, started, heartbeat: Some(heartbeat), next_beat: started + MAX_SILENCE };
     // Without the thread, the command still works.
     let _ = spawn_without_signals("krescue-status", || {
         while screen().beat() {
-            std::thread::sleep(REDRAW);
+            std::thread::sleep(REDRAW_INTERVAL);
         }
     });
     HeartbeatGuard
@@ -131,18 +131,17 @@ pub(in crate::cli) fn is_terminal() -> bool {
     *IS_TERMINAL
 }
 
-/// Returns the time between two updates.
-pub(in crate::cli) fn interval() -> Duration {
-    if *IS_TERMINAL { REDRAW } else { REPEAT }
+pub(in crate::cli) fn update_interval() -> Duration {
+    if *IS_TERMINAL { REDRAW_INTERVAL } else { REPEAT_INTERVAL }
 }
 
 /// Returns the time before the first update, so that short work shows none.
-pub(in crate::cli) fn delay() -> Duration {
-    interval().min(MAX_SILENCE)
+pub(in crate::cli) fn first_update_delay() -> Duration {
+    update_interval().min(MAX_SILENCE)
 }
 
 /// Returns for how long the command has worked and what it has read. None of these numbers ever falls.
-pub(in crate::cli) fn activity() -> String {
+pub(in crate::cli) fn activity_text() -> String {
     screen().activity()
 }
 
@@ -150,7 +149,7 @@ pub(in crate::cli) fn activity() -> String {
 pub(in crate::cli) fn show(text: &str) {
     let mut screen = screen();
     screen.draw(text);
-    screen.next_beat = Instant::now() + interval() + 2 * REDRAW;
+    screen.next_beat = Instant::now() + update_interval() + 2 * REDRAW_INTERVAL;
 }
 
 /// Records that the operator has ended the line of a question.
@@ -160,6 +159,7 @@ pub(in crate::cli) fn question_answered() {
     screen.next_beat = Instant::now() + MAX_SILENCE;
 }
 
+/// Returns standard output, which removes the progress line before it writes.
 pub(in crate::cli) fn stdout() -> Box<dyn Write> {
     let out = io::stdout().lock();
     let is_file = fstat(&out).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile);
@@ -167,19 +167,19 @@ pub(in crate::cli) fn stdout() -> Box<dyn Write> {
         // The operator does not see this output, so it is no sign of progress.
         return Box::new(out);
     }
-    Box::new(LineWriter::with_capacity(64 << 10, Shared(out)))
+    Box::new(LineWriter::with_capacity(64 << 10, ScreenWriter(out)))
 }
 
 /// A writer that erases the progress line before each write, and postpones the next heartbeat.
-pub(super) struct Shared<W>(pub(super) W);
+pub(super) struct ScreenWriter<W>(pub(super) W);
 
-impl<W: Write> Write for Shared<W> {
+impl<W: Write> Write for ScreenWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // The lock is held during the write. While a pager blocks that write, no heartbeat can draw over the pager.
         let mut screen = screen();
         screen.erase();
         self.0.write_all(bytes)?;
-        super::verdict::scroll(bytes);
+        super::verdict::count_scrolled_rows(bytes);
         if let Some(last) = bytes.last() {
             screen.line = if *last == b'\n' { Line::Empty } else { Line::Text };
         }

@@ -14,9 +14,9 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{Layer as _, fmt};
 
-use super::escape::{EventWriter, TextWriter};
-use super::status_line::Shared;
-use super::style::{Colored, options, warning};
+use super::escape::{EscapingWriter, EventWriter};
+use super::status_line::ScreenWriter;
+use super::style::{ColoredStreams, options, warning};
 use super::writers::AsciiWriter;
 use crate::disk::files;
 use crate::ops::{ErrorCode, Exit, OpError, log_levels};
@@ -25,12 +25,12 @@ use crate::terms::CommandLine;
 /// Returns standard error. Styles are removed if only standard output gets color.
 pub(crate) fn stderr() -> Box<dyn Write> {
     let options = options();
-    let shared: Box<dyn Write> = Box::new(Shared(io::stderr()));
+    let shared: Box<dyn Write> = Box::new(ScreenWriter(io::stderr()));
     let stream: Box<dyn Write> = match options.color {
-        Colored::Stdout => Box::new(anstream::StripStream::new(shared)),
-        Colored::Neither | Colored::Both => shared,
+        ColoredStreams::Stdout => Box::new(anstream::StripStream::new(shared)),
+        ColoredStreams::Neither | ColoredStreams::Both => shared,
     };
-    if options.ascii { Box::new(TextWriter(AsciiWriter(stream))) } else { Box::new(TextWriter(stream)) }
+    if options.ascii { Box::new(EscapingWriter(AsciiWriter(stream))) } else { Box::new(EscapingWriter(stream)) }
 }
 
 /// Writes a line for people to standard error. A failure to write is ignored.
@@ -89,7 +89,7 @@ pub(in crate::cli) fn start_logging(file: Option<&Path>, console: Console) -> Re
     });
     let to_stderr = stderr_level.map(|level| {
         let layer = fmt::layer().with_ansi(false).log_internal_errors(false);
-        layer.with_writer(|| EventWriter(Shared(io::stderr()))).with_filter(level)
+        layer.with_writer(|| EventWriter(ScreenWriter(io::stderr()))).with_filter(level)
     });
     let subscriber = tracing_subscriber::registry().with(to_file).with(to_stderr);
     // A process has one subscriber, so this one must also feed the Log pane.
@@ -107,7 +107,7 @@ pub(in crate::cli) fn start_logging(file: Option<&Path>, console: Console) -> Re
 
 /// Opens the log file for appending. Only its owner can read a new one, because events name topics, hosts and paths.
 fn open_log_file(path: &Path) -> Result<File, OpError> {
-    files::append_output(path).map_err(|error| {
+    files::append_to_log_file(path).map_err(|error| {
         OpError::failed(format!("cannot open the log file {}", path.display()))
             .code(ErrorCode::FileUnwritable)
             .because(&error)

@@ -6,41 +6,41 @@ use std::sync::OnceLock;
 
 use anstyle::AnsiColor;
 
-use super::escape::own;
+use super::escape::mark_as_own;
 use crate::present::text::{percent, scaled};
-use crate::present::volumes::{FILLING_UP, NEARLY_FULL};
+use crate::present::volumes::{NEARLY_FULL, WARNING_PERCENT};
 
 /// The width of a usage bar in columns, without its percentage.
 const USAGE_CELLS: usize = 20;
 
-/// How text is shown in this process.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::cli) struct Options {
+pub(in crate::cli) struct OutputOptions {
     /// How often `-v` was given.
     pub(in crate::cli) verbosity: u8,
-    pub(in crate::cli) color: Colored,
+    pub(in crate::cli) color: ColoredStreams,
     /// Whether krescue's own symbols are replaced with ASCII.
     pub(in crate::cli) ascii: bool,
     /// The width of standard output in columns, if it is a terminal.
     pub(in crate::cli) columns: Option<usize>,
 }
 
+/// Which of standard output and standard error get color.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::cli) enum Colored {
+pub(in crate::cli) enum ColoredStreams {
     #[default]
     Neither,
     Stdout,
     Both,
 }
 
-static OPTIONS: OnceLock<Options> = OnceLock::new();
+static OPTIONS: OnceLock<OutputOptions> = OnceLock::new();
 
 /// Sets the options for the rest of the process. Only the first call has an effect.
-pub(in crate::cli) fn configure(options: Options) {
+pub(in crate::cli) fn configure(options: OutputOptions) {
     let _ = OPTIONS.set(options);
 }
 
-pub(super) fn options() -> Options {
+pub(super) fn options() -> OutputOptions {
     OPTIONS.get().copied().unwrap_or_default()
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn verbose() -> bool {
 
 /// Returns whether standard output gets color, by `--color`, `NO_COLOR` and the terminal.
 pub(crate) fn has_color() -> bool {
-    options().color != Colored::Neither
+    options().color != ColoredStreams::Neither
 }
 
 /// Returns the width of a stream in columns, or `None` if it is not a terminal or reports no size.
@@ -104,9 +104,9 @@ impl<T: Display> Display for Styled<T> {
             return self.text.fmt(f);
         }
         let ansi = self.style.ansi();
-        f.write_str(&own(ansi))?;
+        f.write_str(&mark_as_own(ansi))?;
         self.text.fmt(f)?;
-        f.write_str(&own(ansi.render_reset()))
+        f.write_str(&mark_as_own(ansi.render_reset()))
     }
 }
 
@@ -154,7 +154,7 @@ pub(crate) fn usage_bar(used: u64, total: u64) -> String {
     };
     let style = match percent {
         NEARLY_FULL.. => Style::Danger,
-        FILLING_UP.. => Style::Warning,
+        WARNING_PERCENT.. => Style::Warning,
         _ => Style::Good,
     };
     format!("{} {percent:>3}%", style.paint(bar))
@@ -168,7 +168,7 @@ mod tests {
     fn escape_codes_appear_only_with_color_and_take_no_padding() {
         assert_eq!(format!("{:<4}|", command("ls")), "ls  |");
         let colored = Styled { colored: true, ..command("ls") };
-        assert_eq!(format!("{colored:<4}|"), own("\x1b[36mls  \x1b[0m|"));
+        assert_eq!(format!("{colored:<4}|"), mark_as_own("\x1b[36mls  \x1b[0m|"));
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! Tables whose columns are as wide as their widest cell.
 //!
-//! `comfy-table` has no lines between rows that ignore the columns, and would break the commands in a wrapped cell.
+//! A library such as `comfy-table` cannot put free text under a row, and would break the commands in a wrapped cell.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
 
 use super::escape::escape;
 use super::fold::Foldable;
-use super::paragraph::{layout, width};
+use super::paragraph::{paragraph_lines, width};
 use super::style::{heading, options};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(crate) enum Align {
 
 /// Rows of cells, with two spaces between columns. Cells may be styled.
 ///
-/// If the last column is left-aligned, it wraps on a terminal and may have several [`lines`](super::lines).
+/// If the last column is left-aligned, it wraps on a terminal and may have several lines, from `join_lines`.
 #[derive(Debug)]
 pub(crate) struct Table {
     aligns: Vec<Align>,
@@ -33,7 +33,7 @@ pub(crate) struct Table {
 struct Row {
     cells: Vec<String>,
     /// Lines after the row, which do not affect the widths of the columns.
-    under: Vec<String>,
+    lines_under: Vec<String>,
     fold: Option<Foldable>,
 }
 
@@ -59,18 +59,18 @@ impl Table {
                 *cell = escaped;
             }
         }
-        self.rows.push(Row { cells, under: Vec::new(), fold: None });
+        self.rows.push(Row { cells, lines_under: Vec::new(), fold: None });
     }
 
     /// Adds a line under the last row, outside the columns.
-    pub(crate) fn under(&mut self, line: String) {
+    pub(crate) fn line_under_row(&mut self, line: String) {
         if let Some(row) = self.rows.last_mut() {
-            row.under.push(line);
+            row.lines_under.push(line);
         }
     }
 
     /// Lets a full page leave out the last row.
-    pub(crate) fn fold(&mut self, fold: Foldable) {
+    pub(crate) fn fold_last_row(&mut self, fold: Foldable) {
         if let Some(row) = self.rows.last_mut() {
             row.fold = Some(fold);
         }
@@ -92,7 +92,7 @@ impl Table {
         self.write(out)
     }
 
-    fn lines(&self, columns: Option<usize>) -> Vec<String> {
+    fn lines(&self, terminal_width: Option<usize>) -> Vec<String> {
         if self.rows.is_empty() {
             return Vec::new();
         }
@@ -107,25 +107,25 @@ impl Table {
             lines.extend(self.row_lines(headings, &widths, None));
         }
         for row in &self.rows {
-            let (begin, end) = row.fold.and_then(Foldable::marks).unzip();
+            let (begin, end) = row.fold.and_then(Foldable::marker_lines).unzip();
             lines.extend(begin);
-            lines.extend(self.row_lines(&row.cells, &widths, columns));
-            for line in &row.under {
+            lines.extend(self.row_lines(&row.cells, &widths, terminal_width));
+            for line in &row.lines_under {
                 let text = line.trim_start_matches(' ');
                 let indent = " ".repeat(self.indent + line.len() - text.len());
-                lines.extend(layout(&indent, text, columns));
+                lines.extend(paragraph_lines(&indent, text, terminal_width));
             }
             lines.extend(end);
         }
         lines
     }
 
-    fn row_lines(&self, cells: &[String], widths: &[usize], columns: Option<usize>) -> Vec<String> {
+    fn row_lines(&self, cells: &[String], widths: &[usize], terminal_width: Option<usize>) -> Vec<String> {
         let mut line = " ".repeat(self.indent);
         for (index, ((cell, align), widest)) in cells.iter().zip(&self.aligns).zip(widths).enumerate() {
             let padding = " ".repeat(widest.saturating_sub(width(cell)));
             match align {
-                Align::Left if index + 1 == widths.len() => return layout(&line, cell, columns),
+                Align::Left if index + 1 == widths.len() => return paragraph_lines(&line, cell, terminal_width),
                 Align::Left => line.extend([cell.as_str(), &padding, "  "]),
                 Align::Right => line.extend([padding.as_str(), cell, "  "]),
             }
@@ -134,8 +134,7 @@ impl Table {
     }
 }
 
-/// Writes labels and their values as an indented table.
-pub(crate) fn fields(
+pub(crate) fn write_field_table(
     out: &mut dyn Write,
     rows: impl IntoIterator<Item = (impl Into<String>, String)>,
 ) -> io::Result<()> {
@@ -149,22 +148,22 @@ pub(crate) fn fields(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::output::escape::own;
+    use crate::cli::output::escape::mark_as_own;
 
     #[test]
     fn columns_align_despite_styles_and_wide_characters() {
         let mut table = Table::new(&[("NAME", Align::Left), ("LAG", Align::Right)]);
         assert!(table.lines(None).is_empty());
         table.row(vec!["日本語".into(), "7".into()]);
-        table.under("  a note that is wider than the table".into());
-        table.row(vec![own("\x1b[1ma\x1b[0m"), "1200".into()]);
+        table.line_under_row("  a note that is wider than the table".into());
+        table.row(vec![mark_as_own("\x1b[1ma\x1b[0m"), "1200".into()]);
         assert_eq!(
             table.lines(None),
             [
                 "NAME     LAG",
                 "日本語     7",
                 "  a note that is wider than the table",
-                own("\x1b[1ma\x1b[0m       1200").as_str()
+                mark_as_own("\x1b[1ma\x1b[0m       1200").as_str()
             ]
         );
     }

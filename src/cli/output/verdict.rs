@@ -20,38 +20,40 @@ struct Verdict {
 
 static VERDICT: Mutex<Option<Verdict>> = Mutex::new(None);
 
-fn current() -> MutexGuard<'static, Option<Verdict>> {
+fn saved_verdict() -> MutexGuard<'static, Option<Verdict>> {
     VERDICT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Writes a verdict in `style`, and remembers it so that it can be repeated.
 pub(crate) fn write(out: &mut dyn Write, style: Style, text: impl Display) -> io::Result<()> {
     write_styled(out, style, style.paint(text))
 }
 
-/// Writes a verdict that has styles of its own. Of several verdicts, the first with the gravest `style` is repeated.
+/// Writes a verdict that has styles of its own. Of several verdicts, the first of the worst `style` is repeated.
 pub(crate) fn write_styled(out: &mut dyn Write, style: Style, text: impl Display) -> io::Result<()> {
-    let gravity = |style| (style == Style::Danger, style == Style::Warning);
-    if let Some(size) =
-        rustix::termios::tcgetwinsize(io::stdout()).ok().filter(|size| size.ws_col > 0 && size.ws_row > 0)
-    {
-        let mut verdict = current();
-        if verdict.as_ref().is_none_or(|earlier| gravity(style) > gravity(earlier.style)) {
-            let columns = size.ws_col.into();
-            let rows_left = size.ws_row.into();
-            *verdict = Some(Verdict { style, text: text.to_string(), columns, rows_left });
+    let severity = |style: Style| match style {
+        Style::Danger => 2,
+        Style::Warning => 1,
+        _ => 0,
+    };
+    let terminal = rustix::termios::tcgetwinsize(io::stdout()).ok();
+    if let Some(size) = terminal.filter(|size| size.ws_col > 0 && size.ws_row > 0) {
+        let mut verdict = saved_verdict();
+        if verdict.as_ref().is_none_or(|earlier| severity(style) > severity(earlier.style)) {
+            let text = text.to_string();
+            *verdict = Some(Verdict { style, text, columns: size.ws_col.into(), rows_left: size.ws_row.into() });
         }
     }
     paragraph(out, 0, text)
 }
 
-/// Withdraws the verdict, because a change has outdated it.
-pub(crate) fn withdraw() {
-    *current() = None;
+/// Keeps the verdict from being repeated, because a change has outdated it.
+pub(crate) fn cancel_repeat() {
+    *saved_verdict() = None;
 }
 
-/// Counts the rows that `bytes` take on the terminal.
-pub(super) fn scroll(bytes: &[u8]) {
-    if let Some(verdict) = current().as_mut().filter(|verdict| verdict.rows_left > 0) {
+pub(super) fn count_scrolled_rows(bytes: &[u8]) {
+    if let Some(verdict) = saved_verdict().as_mut().filter(|verdict| verdict.rows_left > 0) {
         let rows =
             String::from_utf8_lossy(bytes).lines().map(|line| width(line).div_ceil(verdict.columns).max(1)).sum();
         verdict.rows_left = verdict.rows_left.saturating_sub(rows);
@@ -59,9 +61,9 @@ pub(super) fn scroll(bytes: &[u8]) {
 }
 
 /// Flushes the result, and ends it with the verdict if that is no longer on the screen.
-pub(crate) fn finish(out: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn flush_and_repeat(out: &mut dyn Write) -> io::Result<()> {
     out.flush()?;
-    let verdict = current().take();
+    let verdict = saved_verdict().take();
     if let Some(verdict) = verdict.filter(|verdict| verdict.rows_left == 0) {
         writeln!(out)?;
         paragraph(out, 0, verdict.text)?;

@@ -82,12 +82,11 @@ impl<W: Write> IgnoreBrokenPipe<W> {
         Self { inner, closed: false }
     }
 
-    /// Turns a broken pipe into the success `done`.
-    fn unless_closed<T>(&mut self, result: io::Result<T>, done: T) -> io::Result<T> {
+    fn ignore_broken_pipe<T>(&mut self, result: io::Result<T>, success: T) -> io::Result<T> {
         match result {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
                 self.closed = true;
-                Ok(done)
+                Ok(success)
             }
             other => other,
         }
@@ -100,7 +99,7 @@ impl<W: Write> Write for IgnoreBrokenPipe<W> {
             return Ok(bytes.len());
         }
         let result = self.inner.write(bytes);
-        self.unless_closed(result, bytes.len())
+        self.ignore_broken_pipe(result, bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -108,7 +107,7 @@ impl<W: Write> Write for IgnoreBrokenPipe<W> {
             return Ok(());
         }
         let result = self.inner.flush();
-        self.unless_closed(result, ())
+        self.ignore_broken_pipe(result, ())
     }
 }
 

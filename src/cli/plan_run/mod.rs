@@ -1,12 +1,8 @@
 //! Runs every command that changes a stopped broker's files: it shows the plan, asks, applies it and reports the
-//! result.
+//! result, as text or as JSON lines.
 //!
-//! Each part is printed as text or as JSON lines. `recover --before-start` runs several plans unattended: those that
-//! keep Kafka from deleting records, and the recovery last.
-//!
-//! The *gate* (`ops::offline::gate`) checks a plan's preconditions. A *decision* is the operator's choice of a repair
-//! for a partition in which Kafka would delete valid records. The *next step* is the command or advice that ends the
-//! output, and the `Advisor` chooses it. A *sequel* is the salvage that follows an evacuation.
+//! The *gate* checks a plan's preconditions. The *next step* is the command or advice that ends the output, and the
+//! `Advisor` chooses it. An apply runs as a *job*, a process of its own that survives the loss of the terminal.
 
 mod apply;
 mod text;
@@ -15,33 +11,33 @@ use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use self::apply::{Applied, apply};
-use self::text::{PlanText, write_nodes};
+use self::apply::{JobResult, run_apply_job};
+use self::text::{PlanText, write_metadata_nodes};
 use super::args::ApplyArgs;
-use super::confirm::{self, check_allowed};
+use super::confirm::{self, check_apply_allowed};
 use super::output::{self, warn};
-use super::planning::{ScanProgress, follow};
+use super::planning::{ScanProgress, wait_for_draft_plan};
 use super::report::balance::{end_without_moves, write_balance};
 use super::report::findings::{write_next_step, write_repair_options};
 use super::report::{
-    JsonLine, JsonReport, PartitionContents, PartitionPlanState, ProgressLine, Report, Summary, SummaryAdvice,
-    TextReport, write_plan,
+    JsonLine, JsonReport, PartitionContents, PartitionPlanState, ProgressLine, Report, RunSummary, SummaryAdvice,
+    TextReport, write_plan_log_dirs,
 };
 use crate::check::verdict::StartVerdict;
 use crate::disk::release_free_memory;
 use crate::engine::{CleanupDraft, Confirmed, DraftPlan, PlanHandle, PlanStore, Reading, StoredPlan};
 use crate::host::{BrokerCandidate, Host};
 use crate::log::{FindingCode, Severity};
-use crate::observe::UnitCommands;
+use crate::observe::UnitHoldCommands;
 use crate::ops::check::check_structure;
 use crate::ops::cleanup::CleanupInspection;
 use crate::ops::next_step::unattended::{count_lost_ranges, losses_for_the_operator};
-use crate::ops::next_step::{Advisor, RequestStep};
+use crate::ops::next_step::{Advisor, StepCommand};
 use crate::ops::offline::gate::{self, GateRefusal, Token};
-use crate::ops::offline::job::{exit_of_shown, exit_without_job};
-use crate::ops::offline::prepare::{self, Observer, OfflinePlanner, PlanPurpose, Prepared};
-use crate::ops::offline::salvage::refusals;
-use crate::ops::offline::store::{check_best, check_stored, inspect_broker_of};
+use crate::ops::offline::job::{exit_for_preview, exit_without_job};
+use crate::ops::offline::prepare::{self, Observer, OfflinePlanner, PlanPurpose, ReviewablePlan};
+use crate::ops::offline::salvage::salvage_refusals;
+use crate::ops::offline::store::{check_rest_best, check_stored_plan, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, repeated_options, resume_command};
 use crate::ops::service::is_unattended;
 use crate::ops::{Context, Exit, OpError};
@@ -54,7 +50,7 @@ use crate::present::offline::effect::salvage_loses_records;
 use crate::present::offline::has_work;
 use crate::present::offline::repair_options::start_warning;
 use crate::present::offline::request::{RecoverRequest, Request};
-use crate::present::prescan::{skipped_text, unused_text};
+use crate::present::prescan::{full_reads_text, skipped_text};
 use crate::present::review::PlanReview;
 use crate::route::next_step::{NextStep, StepKind};
 use crate::settings::state_dir_warning;
@@ -62,7 +58,7 @@ use crate::terms::CommandLine;
 
 /// What `cleanup` prints in addition to its plan.
 #[derive(Clone, Copy)]
-pub(super) struct CleanupReports {
+pub(super) struct CleanupHooks {
     pub(super) before_planning: fn(&mut PlanRun<'_>, &Host) -> Result<(), OpError>,
     pub(super) on_draft: fn(&mut PlanRun<'_>, &Host, &CleanupInspection, &CleanupDraft) -> Result<(), OpError>,
     pub(super) after_apply: fn(&mut PlanRun<'_>, &Host, &RecoveryPlan) -> Result<(), OpError>,
@@ -81,17 +77,17 @@ pub(super) struct PrintablePlan<'a> {
 pub(super) struct PlanRun<'a> {
     pub(super) context: &'a Context,
     pub(super) request: Request,
-    pub(super) answers: &'a ApplyArgs,
+    pub(super) apply_args: &'a ApplyArgs,
     pub(super) json: bool,
     /// The number of problems that the plan does not fix. If there are any, exit code 0 becomes 3.
     pub(super) unfixed_problems: usize,
     /// A step that loses less than the plan, and so is the next step in its place.
     pub(super) better_step: Option<NextStep>,
     /// For a cleanup of a volume that a running broker uses: the step that frees it without stopping the broker.
-    pub(super) live_step: Option<NextStep>,
-    /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
-    pub(super) sequel: Option<(Context, BrokerCandidate)>,
-    pub(super) cleanup: Option<CleanupReports>,
+    pub(super) running_broker_step: Option<NextStep>,
+    /// Set after an evacuation whose copies need a salvage. It holds the options for that, and the broker.
+    pub(super) pending_salvage: Option<(Context, BrokerCandidate)>,
+    pub(super) cleanup_hooks: Option<CleanupHooks>,
     pub(super) out: &'a mut dyn Write,
 }
 
@@ -99,45 +95,46 @@ impl<'a> PlanRun<'a> {
     pub(super) fn new(
         context: &'a Context,
         request: Request,
-        answers: &'a ApplyArgs,
+        apply_args: &'a ApplyArgs,
         json: bool,
         out: &'a mut dyn Write,
     ) -> Self {
         Self {
             context,
             request,
-            answers,
+            apply_args,
             json,
             unfixed_problems: 0,
             better_step: None,
-            live_step: None,
-            sequel: None,
-            cleanup: None,
+            running_broker_step: None,
+            pending_salvage: None,
+            cleanup_hooks: None,
             out,
         }
     }
 
-    /// Runs the whole command, and leaves [`Self::sequel`] to the caller.
+    /// Runs the whole command, and leaves [`Self::pending_salvage`] to the caller.
     pub(super) fn run(&mut self) -> Result<Exit, OpError> {
-        let host = match self.open()? {
+        let host = match self.open_host()? {
             ControlFlow::Continue(host) => host,
             ControlFlow::Break(exit) => return Ok(exit),
         };
-        if let Some(cleanup) = self.cleanup {
+        if let Some(cleanup) = self.cleanup_hooks {
             (cleanup.before_planning)(self, &host)?;
         }
         self.plan_and_show(&host)
     }
 
-    /// Opens the broker for planning, unless the command ends before that.
-    fn open(&mut self) -> Result<ControlFlow<Exit, Host>, OpError> {
-        if let Some(exit) = self.begin()? {
+    /// Inspects the broker for planning. Returns `Break` if the command is refused or has applied a stored plan.
+    fn open_host(&mut self) -> Result<ControlFlow<Exit, Host>, OpError> {
+        if let Some(exit) = self.check_and_apply_stored()? {
             return Ok(ControlFlow::Break(exit));
         }
         let host = prepare::open_host(self.context, &self.request)?;
         if let Err(error) = prepare::check_before_planning(&host, &self.request, self.purpose()) {
-            return self.refuse(&host, None, error.into()).map(ControlFlow::Break);
+            return self.report_refusal(&host, None, error.into()).map(ControlFlow::Break);
         }
+        // The first line of the output says which batches are read: all, none, or those that Kafka reads at startup.
         let reading = match self.request {
             Request::Salvage(..) => Reading::Everything,
             Request::Cleanup(_) | Request::Move { .. } | Request::Balance { .. } | Request::Evacuate(_) => {
@@ -145,197 +142,206 @@ impl<'a> PlanRun<'a> {
             }
             _ => Reading::AsBoot,
         };
-        let line = host.run_line(self.context, self.request.command(), reading);
+        let line = host.run_line(self.context, self.request.command_name(), reading);
         self.report().run(&line)?;
         Ok(ControlFlow::Continue(host))
     }
 
     /// Checks whether the plan is hidden, because `cleanup` has listed the ways to free space without a stop instead.
     pub(super) fn hides_plan(&self) -> bool {
-        self.live_step.is_some() && !self.json && !output::verbose()
+        self.running_broker_step.is_some() && !self.json && !output::verbose()
     }
 
-    /// Refuses what is known to fail before any log dir is read. With `--yes HASH`, applies that plan and returns the exit
-    /// code.
-    pub(super) fn begin(&mut self) -> Result<Option<Exit>, OpError> {
+    /// Refuses what is known to fail before any log dir is read. With `--yes HASH`, applies that stored plan and
+    /// returns the exit code. `None` means that a new plan is needed.
+    pub(super) fn check_and_apply_stored(&mut self) -> Result<Option<Exit>, OpError> {
         let context = self.context;
         prepare::check_request(context, &self.request, self.purpose())?;
-        if self.answers.apply {
+        if self.apply_args.apply {
             let like_kafka = matches!(&self.request, Request::Recover(recovery) if recovery.like_kafka);
-            check_allowed(context, self.request.command(), self.answers, like_kafka)?;
+            check_apply_allowed(context, self.request.command_name(), self.apply_args, like_kafka)?;
         }
-        let Some(hash) = self.answers.stored() else {
+        let Some(hash) = self.apply_args.stored_plan_hash() else {
             return Ok(None);
         };
         let stored = find_plan(context, &hash.0)?;
-        check_stored(context, &self.request, &stored)?;
-        let shown = PrintablePlan {
+        check_stored_plan(context, &self.request, &stored)?;
+        let printable = PrintablePlan {
             host: &inspect_broker_of(context, &stored.plan)?,
             plan: &stored.plan,
             hash: &stored.hash,
             loss: &PlanStore::new(&context.state_dir()?.value).loss_of(&stored),
         };
-        if let Err(error) = check_best(context, &self.request, &stored, &mut ScanProgress) {
-            return self.refuse(shown.host, None, error.into()).map(Some);
+        // `--decide rest=best` asks for the best repair of each remaining partition. A plan does not record the repairs
+        // that it passed over, so they are compared again.
+        if let Err(error) = check_rest_best(context, &self.request, &stored, &mut ScanProgress) {
+            return self.report_refusal(printable.host, None, error.into()).map(Some);
         }
-        self.print_run(shown.host, shown.plan)?;
-        self.print_plan(shown)?;
-        self.apply(shown, &stored).map(Some)
+        self.print_run_line(printable.host, printable.plan)?;
+        self.print_plan(printable)?;
+        self.apply(printable, &stored).map(Some)
     }
 
     fn purpose(&self) -> PlanPurpose {
-        if self.answers.apply { PlanPurpose::Apply } else { PlanPurpose::Review }
+        if self.apply_args.apply { PlanPurpose::Apply } else { PlanPurpose::Review }
     }
 
     /// Plans the request, prints the plan, and applies it if `--apply` was given. A hidden plan is still made, because
     /// it decides the exit code.
     pub(super) fn plan_and_show(&mut self, host: &Host) -> Result<Exit, OpError> {
-        let context = self.context;
-        let request = self.request.clone();
-        let purpose = self.purpose();
-        let mut printer = Printer { run: self, host, balance: None };
-        let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut printer };
-        let prepared = planner.prepare(&request);
-        match (prepared, printer.balance) {
-            (Ok(Some(prepared)), _) if self.hides_plan() => {
-                write_next_step(self.out, &self.live_step.take().unwrap_or(NextStep::NOTHING))?;
-                Ok(if self.unfixed_problems > 0 { Exit::Findings } else { exit_of_shown(host, prepared.kept.plan()) })
-            }
-            (Ok(Some(prepared)), _) => self.show(host, &prepared),
-            (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),
-            (Ok(None), None) => Ok(Exit::Ok),
-            (Err(error), _) if self.hides_plan() && error.exit == Exit::Refused => {
+        let mut printer = PlanningPrinter { run: self, host, balance: None };
+        let prepared = printer.prepare();
+        let balance = printer.balance;
+        let prepared = match prepared {
+            Ok(Some(prepared)) => prepared,
+            Ok(None) => match balance {
+                Some(report) => return Ok(end_without_moves(self.out, &report, self.json)?),
+                None => return Ok(Exit::Ok),
+            },
+            Err(error) if self.hides_plan() && error.exit == Exit::Refused => {
                 let reason =
                     format!("The plan for a stopped broker is refused: {}. {}", error.message, error.hints.join(" "));
                 writeln!(self.out)?;
                 output::paragraph(self.out, 0, reason.trim_end())?;
-                write_next_step(self.out, &self.live_step.take().unwrap_or(NextStep::NOTHING))?;
-                Ok(error.exit)
+                write_next_step(self.out, &self.running_broker_step.take().unwrap_or(NextStep::NOTHING))?;
+                return Ok(error.exit);
             }
-            (Err(error), _) => self.refuse(host, None, error.into()),
+            Err(error) => return self.report_refusal(host, None, error.into()),
+        };
+        if !self.hides_plan() {
+            return self.show_or_apply(host, &prepared);
         }
+        write_next_step(self.out, &self.running_broker_step.take().unwrap_or(NextStep::NOTHING))?;
+        Ok(if self.unfixed_problems > 0 { Exit::Findings } else { exit_for_preview(host, prepared.prepared.plan()) })
     }
 
-    /// Prints a plan, and applies it if `--apply` was given.
-    pub(super) fn show(&mut self, host: &Host, prepared: &Prepared) -> Result<Exit, OpError> {
-        let kept = &prepared.kept;
-        let plan = prepared.kept.plan();
-        let shown = PrintablePlan { host, plan, hash: kept.hash(), loss: &prepared.loss };
-        self.print_plan(shown)?;
-        let exit = match kept {
-            PreparedPlan::Stored(stored) if self.answers.apply && has_work(plan) => {
+    /// Prints a plan, and applies it if `--apply` was given and it changes any file. Otherwise it prints the next step.
+    pub(super) fn show_or_apply(&mut self, host: &Host, prepared: &ReviewablePlan) -> Result<Exit, OpError> {
+        let plan = prepared.prepared.plan();
+        let printable = PrintablePlan { host, plan, hash: prepared.prepared.hash(), loss: &prepared.loss };
+        self.print_plan(printable)?;
+        let exit = match &prepared.prepared {
+            PreparedPlan::Stored(stored) if self.apply_args.apply && has_work(plan) => {
                 self.note_better_step()?;
-                return self.apply(shown, stored);
+                return self.apply(printable, stored);
             }
-            PreparedPlan::Stored(_) if self.answers.apply => {
-                self.print_states(plan, |_, log| PartitionPlanState::without_job(log))?;
+            PreparedPlan::Stored(_) if self.apply_args.apply => {
+                self.print_partition_states(plan, |_, log| PartitionPlanState::without_job(log))?;
                 exit_without_job(host, plan)
             }
-            _ => exit_of_shown(host, plan),
+            _ => exit_for_preview(host, plan),
         };
-        let is_stored = matches!(kept, PreparedPlan::Stored(_));
-        let next = match self.open_decisions(shown, false)? {
+        let is_stored = matches!(prepared.prepared, PreparedPlan::Stored(_));
+        let next = match self.offer_repairs(printable, None)? {
             Some(next) => next,
-            None if has_work(plan) => self.offer(shown, is_stored)?,
+            None if has_work(plan) => self.suggest_apply(printable, is_stored)?,
             None => {
-                let next = self.live_step.take().or(self.better_step.take()).unwrap_or(NextStep::NOTHING);
-                self.with_text(shown, |text| write_next_step(text.out, &next))?;
+                let next = self.running_broker_step.take().or(self.better_step.take()).unwrap_or(NextStep::NOTHING);
+                self.print_text(printable, |text| write_next_step(text.out, &next))?;
                 next
             }
         };
-        let summary = Summary { stored: is_stored, exit, ..Summary::empty() };
-        self.end(shown, summary, &next)
+        let summary = RunSummary { is_stored, exit, ..RunSummary::empty() };
+        self.end_run(printable, summary, &next)
     }
 
     /// Asks the gate about a plan that is only shown. Prints the command that applies it, or the refusal.
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
-    fn offer(&mut self, shown: PrintablePlan<'_>, is_stored: bool) -> Result<NextStep, OpError> {
-        match gate::check_plan(self.context, shown.host, shown.plan, false) {
+    fn suggest_apply(&mut self, printable: PrintablePlan<'_>, is_stored: bool) -> Result<NextStep, OpError> {
+        let yes_to_all = false;
+        match gate::check_plan(self.context, printable.host, printable.plan, yes_to_all) {
             Ok(()) if is_stored => {
                 let better = self.better_step.take();
-                self.with_text(shown, |text| text.how_to_apply(better.as_ref()))?;
+                self.print_text(printable, |text| text.write_how_to_apply(better.as_ref()))?;
                 let arguments = self.request.arguments(self.context);
                 Ok(better.unwrap_or_else(|| NextStep::plan("apply this plan".to_owned(), arguments)))
             }
             Ok(()) => {
                 self.note_better_step()?;
-                self.with_text(shown, |text| text.only_preview())?;
+                self.print_text(printable, |text| text.write_preview_notice())?;
                 Ok(NextStep::NOTHING)
             }
             Err(refusal) => {
-                let next = self.after_refusal(shown.host, &refusal);
+                let next = self.step_after_refusal(printable.host, &refusal);
                 if self.better_step.as_ref() != Some(&next) {
                     self.note_better_step()?;
                 }
-                self.with_text(shown, |text| text.refusal(&refusal.error, &next))?;
+                self.print_text(printable, |text| text.write_refusal(&refusal.error, &next))?;
                 Ok(next)
             }
         }
     }
 
-    /// If a recovery leaves partitions without a decision, prints their repair options and returns the step that
-    /// chooses one. The decisions already given are kept in that step, unless the plan `is_applied`.
-    fn open_decisions(&mut self, shown: PrintablePlan<'_>, is_applied: bool) -> Result<Option<NextStep>, OpError> {
-        let (Request::Recover(recovery), Some(warning)) =
-            (&self.request, start_warning(shown.plan, &shown.host.holders()))
-        else {
+    /// Where Kafka would delete valid records, a recovery needs the operator's *decision* on how to repair the
+    /// partition. If decisions are missing, this prints the options and returns the step that chooses one.
+    fn offer_repairs(
+        &mut self,
+        printable: PrintablePlan<'_>,
+        job: Option<&JobResult>,
+    ) -> Result<Option<NextStep>, OpError> {
+        // The warning says what Kafka's startup would delete. It exists only while a partition lacks a decision.
+        let warning = start_warning(printable.plan, &printable.host.holders_lookup());
+        let (Request::Recover(recovery), Some(warning)) = (&self.request, warning) else {
             return Ok(None);
         };
-        let is_open = |partition| {
-            let mut logs = shown.plan.partitions();
+        let is_applied = job.is_some_and(|job| job.has_begun);
+        let is_undecided = |partition| {
+            let mut logs = printable.plan.partitions();
             logs.any(|log| log.topic_partition.as_ref() == Some(partition) && log.verdict.is_unresolved())
         };
-        let decided = recovery.decisions.iter().filter(|(partition, _)| !is_applied && !is_open(partition));
-        let base = RecoverRequest { decisions: decided.cloned().collect(), ..recovery.clone() };
-        let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
+        // The suggested step repeats the decisions that were given and are not applied yet.
+        let decided = recovery.decisions.iter().filter(|(partition, _)| !is_applied && !is_undecided(partition));
+        let request = RecoverRequest { decisions: decided.cloned().collect(), ..recovery.clone() };
+        let current_plan = (!is_applied).then(|| Arc::new(printable.plan.clone()));
         let mut progress = ScanProgress;
-        let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
-        let next = advisor.repair(base).map_or(NextStep::NOTHING, |proposal| proposal.shown);
-        self.print_skipped(&shown.host.plan_ledger.measured(shown.plan))?;
+        let mut advisor = Advisor::new(self.context, printable.host, current_plan, &mut progress);
+        let next = advisor.propose_repair(request).map_or(NextStep::NOTHING, |proposal| proposal.next_step);
+        self.print_saved_scan_use(&printable.host.plan_ledger.summarize(printable.plan))?;
         // The text of a plan that is only shown has opened with the warning.
-        let repeats_warning = self.json || self.answers.apply;
-        let can_apply_rest = !is_applied && has_work(shown.plan);
-        self.with_text(shown, |text| {
+        let repeats_warning = self.json || self.apply_args.apply;
+        let can_apply_rest = !is_applied && has_work(printable.plan);
+        self.print_text(printable, |text| {
             if repeats_warning {
                 writeln!(text.out)?;
                 output::paragraph(text.out, 0, output::danger(&warning))?;
             }
-            write_repair_options(text.out, &advisor.repairs, can_apply_rest)?;
+            write_repair_options(text.out, &advisor.repair_options, can_apply_rest)?;
             write_next_step(text.out, &next)
         })?;
         Ok(Some(next))
     }
 
-    fn after_refusal(&self, host: &Host, refusal: &GateRefusal) -> NextStep {
-        if let Some(step) = &self.live_step {
+    fn step_after_refusal(&self, host: &Host, refusal: &GateRefusal) -> NextStep {
+        if let Some(step) = &self.running_broker_step {
             return step.clone();
         }
-        let mut progress = ScanProgress;
-        let mut advisor = Advisor::new(self.context, host, None, &mut progress);
-        advisor.after_refusal(&self.request, refusal).shown
+        Advisor::new(self.context, host, None, &mut ScanProgress)
+            .propose_after_refusal(&self.request, refusal)
+            .next_step
     }
 
     /// Reports a refusal with the step that leads on from it. Any other error is passed on.
-    pub(super) fn refuse(
+    pub(super) fn report_refusal(
         &mut self,
         host: &Host,
-        shown: Option<PrintablePlan<'_>>,
+        printable: Option<PrintablePlan<'_>>,
         refusal: GateRefusal,
     ) -> Result<Exit, OpError> {
         if refusal.error.exit != Exit::Refused {
             return Err(refusal.error);
         }
-        let next = self.after_refusal(host, &refusal);
+        let next = self.step_after_refusal(host, &refusal);
         let mut error = refusal.error;
         if self.json {
-            let summary = Summary {
-                plan: shown.map(|shown| shown.hash.to_owned()),
-                stored: shown.is_some(),
-                advice: SummaryAdvice::of(&next, shown.map(|shown| shown.loss)),
-                ..Summary::empty()
+            let summary = RunSummary {
+                plan_hash: printable.map(|printable| printable.hash.to_owned()),
+                is_stored: printable.is_some(),
+                advice: SummaryAdvice::from_step(&next, printable.map(|printable| printable.loss)),
+                ..RunSummary::empty()
             };
-            JsonReport::new(self.out).end_with_refusal(&error, shown.map(|shown| shown.plan), summary)?;
+            JsonReport::new(self.out).end_with_refusal(&error, printable.map(|printable| printable.plan), summary)?;
         }
+        // A step that has the error's own code only repeats the error.
         match (next.text(), next.command()) {
             (Some(text), Some(command)) => error.hints.push(format!("{}: {command}", text.trim_end_matches('.'))),
             (Some(text), None) if next.code.as_deref() != Some(error.code.name()) => error.hints.push(text),
@@ -347,67 +353,69 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Passes the gate, and asks the operator unless `--yes` or `--yes-to-all` has answered already.
-    fn confirm(&mut self, shown: PrintablePlan<'_>) -> Result<(Token, Confirmed), GateRefusal> {
-        let context = self.context;
-        let answers = self.answers;
-        let pass = || gate::pass(context, shown.host, (shown.plan, shown.hash), answers.yes_to_all);
+    fn confirm(&mut self, printable: PrintablePlan<'_>) -> Result<(Token, Confirmed), GateRefusal> {
+        let Self { context, apply_args, .. } = *self;
+        let pass = || gate::pass(context, printable.host, (printable.plan, printable.hash), apply_args.yes_to_all);
         let token = pass()?;
-        if answers.yes_to_all {
+        if apply_args.yes_to_all {
             return Ok((token, Confirmed::YesToAll));
-        } else if answers.stored().is_some() {
+        } else if apply_args.stored_plan_hash().is_some() {
             return Ok((token, Confirmed::ByHash));
         }
         self.out.flush().map_err(OpError::from)?;
         writeln!(output::stderr()).map_err(OpError::from)?;
-        confirm::ask(&PlanReview::of_offline(shown.plan, shown.hash, shown.loss), &context.host)?;
-        // The question may have waited for a long time.
+        confirm::ask_to_apply(
+            &PlanReview::of_offline(printable.plan, printable.hash, printable.loss),
+            &context.host_name,
+        )?;
+        // The gate is passed again, because the question may have waited for a long time.
         Ok((pass()?, Confirmed::Typed))
     }
 
     /// Confirms a stored plan, runs its job, and prints the result and the summary.
-    fn apply(&mut self, shown: PrintablePlan<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
-        let (token, confirmed) = match self.confirm(shown) {
+    fn apply(&mut self, printable: PrintablePlan<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
+        let (token, confirmed) = match self.confirm(printable) {
             Ok(passed) => passed,
-            Err(refusal) => return self.refuse(&shown.host.refreshed(), Some(shown), refusal),
+            Err(refusal) => return self.report_refusal(&printable.host.refreshed(), Some(printable), refusal),
         };
         self.out.flush()?;
-        let context = self.context;
-        let plan = shown.plan;
-        // The cached directory listings are dropped. The job makes them stale, and needs memory for its copy of the
-        // plan.
-        shown.host.disk().forget();
+        let plan = printable.plan;
+        // The job makes the cached directory listings stale, and needs their memory for its copy of the plan.
+        printable.host.disk().clear_cache();
         release_free_memory();
-        let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
-        let shown = PrintablePlan { host: &shown.host.refreshed(), ..shown };
-        self.print_states(plan, |dir, log| applied.reached(dir, log))?;
-        self.with_text(shown, |text| text.result(&applied))?;
-        let next = self.open_decisions(shown, applied.began)?;
-        if let Some(cleanup) = self.cleanup
+        let applied = run_apply_job(self.context, token, confirmed, |line| self.print_progress(line))?;
+        let printable = PrintablePlan { host: &printable.host.refreshed(), ..printable };
+        self.print_partition_states(plan, |dir, log| applied.partition_state(dir, log))?;
+        self.print_text(printable, |text| text.write_result(&applied))?;
+        let next = self.offer_repairs(printable, Some(&applied))?;
+        // The hook reports how much space the broker still lacks. It is skipped if the broker has kept running, because
+        // the plan changed no file of Kafka.
+        if let Some(cleanup) = self.cleanup_hooks
             && !plan.is_outside_only()
         {
-            (cleanup.after_apply)(self, shown.host, plan)?;
+            (cleanup.after_apply)(self, printable.host, plan)?;
         }
         self.out.flush()?;
-        if let Some(error) = self.failure(stored, &applied) {
+        if let Some(error) = self.job_error(stored, &applied) {
             let _ = error.write(&mut output::stderr());
         }
-        let summary = Summary {
-            stored: true,
+        let summary = RunSummary {
+            is_stored: true,
             // The job does not know about log dirs that could not be inspected.
             exit: match applied.exit {
-                Exit::Ok if !shown.host.broken.is_empty() || salvage_loses_records(plan) => Exit::Findings,
+                Exit::Ok if !printable.host.log_dir_errors.is_empty() || salvage_loses_records(plan) => Exit::Findings,
                 exit => exit,
             },
-            job: Some(applied.job),
-            freed: applied.freed,
+            job_id: Some(applied.job_id),
+            freed_bytes: applied.freed_bytes,
             cause: applied.cause,
-            ..Summary::empty()
+            ..RunSummary::empty()
         };
-        self.end(shown, summary, &next.unwrap_or(NextStep::NOTHING))
+        self.end_run(printable, summary, &next.unwrap_or(NextStep::NOTHING))
     }
 
     /// Returns the error to print for a job that did not run to its end.
-    fn failure(&self, stored: &StoredPlan, applied: &Applied) -> Option<OpError> {
+    fn job_error(&self, stored: &StoredPlan, applied: &JobResult) -> Option<OpError> {
         let error = OpError::new(applied.exit, applied.cause.clone()?);
         let resume = resume_command(self.context, &stored.plan, &stored.hash);
         Some(match applied.exit {
@@ -418,47 +426,54 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Adds the plan and the next step to `summary`, prints it with `--json`, and returns the final exit code.
-    fn end(&mut self, shown: PrintablePlan<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
-        summary.plan = Some(shown.hash.to_owned());
-        summary.advice = SummaryAdvice::of(next, Some(shown.loss));
-        summary.advice.saved_scan = shown.host.plan_ledger.measured(shown.plan);
-        if self.end_evacuation(shown, &mut summary)? {
+    fn end_run(
+        &mut self,
+        printable: PrintablePlan<'_>,
+        mut summary: RunSummary,
+        next: &NextStep,
+    ) -> Result<Exit, OpError> {
+        summary.plan_hash = Some(printable.hash.to_owned());
+        summary.advice = SummaryAdvice::from_step(next, Some(printable.loss));
+        summary.advice.saved_scan = printable.host.plan_ledger.summarize(printable.plan);
+        self.end_evacuation(printable, &mut summary)?;
+        if self.pending_salvage.is_some() {
+            // The salvage that follows prints the summary.
             return Ok(summary.exit);
         }
         if self.request == Request::Fix {
-            self.add_verdict(shown, &mut summary)?;
+            self.add_start_verdict(printable, &mut summary)?;
         }
         if summary.exit == Exit::Ok && self.unfixed_problems > 0 {
             summary.exit = Exit::Findings;
         }
         if self.json {
-            JsonReport::new(self.out).end_with_plan(shown.plan, &summary)?;
+            JsonReport::new(self.out).end_with_plan(printable.plan, &summary)?;
         }
         Ok(summary.exit)
     }
 
     /// Ends `preflight --fix` with the verdict on the files as they are now.
-    fn add_verdict(&mut self, shown: PrintablePlan<'_>, summary: &mut Summary) -> Result<(), OpError> {
-        let checked = check_structure(shown.host)?;
-        let result = &checked.report;
+    fn add_start_verdict(&mut self, printable: PrintablePlan<'_>, summary: &mut RunSummary) -> Result<(), OpError> {
+        let checked = check_structure(printable.host)?;
+        let report = &checked.report;
         let next = checked.next_step();
-        let is_blocked = result.assessment.verdict == StartVerdict::DoNotStart;
-        if is_blocked && summary.exit == Exit::Ok {
+        let must_not_start = report.assessment.verdict == StartVerdict::DoNotStart;
+        if must_not_start && summary.exit == Exit::Ok {
             summary.exit = Exit::Findings;
         }
-        if !has_work(shown.plan) || summary.job.is_some() {
-            summary.advice = SummaryAdvice::of(next, Some(&result.loss));
-            if is_blocked && summary.job.is_none() {
-                self.with_text(shown, |text| write_next_step(text.out, next))?;
+        // While fixes wait to be applied, applying them stays the next step.
+        if !has_work(printable.plan) || summary.job_id.is_some() {
+            summary.advice = SummaryAdvice::from_step(next, Some(&report.loss));
+            if must_not_start && summary.job_id.is_none() {
+                self.print_text(printable, |text| write_next_step(text.out, next))?;
             }
         }
-        summary.advice.set_verdict(result);
+        summary.advice.set_verdict(report);
         Ok(())
     }
 
-    /// Prints the `run` line for a plan that exists already.
-    pub(super) fn print_run(&mut self, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
-        let mut run = host.run_line(self.context, self.request.command(), Reading::AsBoot);
+    pub(super) fn print_run_line(&mut self, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+        let mut run = host.run_line(self.context, self.request.command_name(), Reading::AsBoot);
         run.kafka_version = plan.kafka_version.to_string();
         run.version_source.clone_from(&plan.version_source);
         run.now = plan.now.rfc3339();
@@ -466,77 +481,87 @@ impl<'a> PlanRun<'a> {
     }
 
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
-    fn print_plan(&mut self, shown: PrintablePlan<'_>) -> Result<(), OpError> {
-        let PrintablePlan { host, plan, .. } = shown;
-        // A cleanup and a new balance have printed their own headline already.
-        let has_answer = matches!(self.request, Request::Cleanup(_))
-            || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
-        if !self.json && !has_answer {
-            let is_preview = !self.answers.apply;
-            self.with_text(shown, |text| text.headline(is_preview))?;
+    fn print_plan(&mut self, printable: PrintablePlan<'_>) -> Result<(), OpError> {
+        let PrintablePlan { host, plan, .. } = printable;
+        let has_own_headline = matches!(self.request, Request::Cleanup(_))
+            || matches!(self.request, Request::Balance { .. }) && self.apply_args.stored_plan_hash().is_none();
+        if !self.json && !has_own_headline {
+            let is_preview = !self.apply_args.apply;
+            self.print_text(printable, |text| text.write_headline(is_preview))?;
         }
         let mut findings = host.findings();
-        // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
-        if !self.json && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_))) {
+        // The routine notes are about the Kafka version and the topic settings, which some plans do not depend on.
+        let ignores_settings = plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_));
+        if !self.json && ignores_settings {
             findings.retain(|(_, finding)| finding.severity > Severity::Routine);
         }
         for (dir, finding) in findings {
             self.report().finding(dir.as_deref(), None, &finding)?;
         }
         if self.json {
-            let contents = if self.answers.apply { PartitionContents::StepsToApply } else { PartitionContents::Steps };
-            JsonReport::new(self.out).plan(plan, contents)?;
+            let contents =
+                if self.apply_args.apply { PartitionContents::StepsToApply } else { PartitionContents::Steps };
+            JsonReport::new(self.out).write_plan(plan, contents)?;
         } else {
-            write_plan(self.out, plan)?;
-            self.with_text(shown, |text| text.review())?;
+            write_plan_log_dirs(self.out, plan)?;
+            self.print_text(printable, |text| text.write_review())?;
         }
-        // If a recovery has open decisions, `open_decisions` prints the skipped bytes instead. It compares the repair
-        // options first, which reads more.
-        if !matches!(self.request, Request::Recover(_)) || start_warning(plan, &host.holders()).is_none() {
-            self.print_skipped(&host.plan_ledger.measured(plan))?;
+        // If decisions are missing, `offer_repairs` prints this later, after its comparison has read more.
+        let lacks_decisions =
+            matches!(self.request, Request::Recover(_)) && start_warning(plan, &host.holders_lookup()).is_some();
+        if !lacks_decisions {
+            self.print_saved_scan_use(&host.plan_ledger.summarize(plan))?;
         }
+        self.print_warnings(host, plan)
+    }
+
+    /// Warns if systemd could start the broker during the apply, or if the state dir would not survive a restart.
+    fn print_warnings(&mut self, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+        // No warning is needed if the broker keeps running, or if systemd itself runs this recovery before the start.
         if let Some(unit) = &host.candidate.unit
             && has_work(plan)
             && !plan.beside_broker
             && !is_unattended()
         {
-            let hold = UnitCommands::of(unit).hold;
-            self.note(&format!("Warning: systemd could start the broker during the apply. Prevent that: {hold}"))?;
+            let command = UnitHoldCommands::for_unit(unit).stop_and_hold;
+            self.print_note(&format!(
+                "Warning: systemd could start the broker during the apply. Prevent that: {command}"
+            ))?;
         }
         let state_dir = self.context.settings.state_dir.as_ref();
         if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
-            self.note(&format!("warning: {warning}"))?;
+            self.print_note(&format!("warning: {warning}"))?;
         }
         Ok(())
     }
 
-    /// With `--json`, prints the state that each partition has `reached` after an apply.
-    fn print_states(
+    /// With `--json`, prints the state that each partition has reached after an apply.
+    fn print_partition_states(
         &mut self,
         plan: &RecoveryPlan,
-        reached: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
+        state_of: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
     ) -> io::Result<()> {
         if !self.json {
             return Ok(());
         }
         let mut json = JsonReport::new(self.out);
         for dir in &plan.log_dirs {
-            dir.partitions.iter().try_for_each(|log| json.partition(dir, log, reached(dir, log)))?;
+            dir.partitions.iter().try_for_each(|log| json.write_partition(dir, log, state_of(dir, log)))?;
         }
         Ok(())
     }
 
     /// Prints how many bytes were not read because an earlier scan was saved, and the command for a full scan. JSON has
     /// the number in its summary.
-    pub(super) fn print_skipped(&mut self, used: &SavedScanUse) -> Result<(), OpError> {
+    pub(super) fn print_saved_scan_use(&mut self, scan_use: &SavedScanUse) -> Result<(), OpError> {
         if self.json {
             return Ok(());
         }
-        if let Some(text) = unused_text(used) {
+        if let Some(text) = full_reads_text(scan_use) {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
         }
-        if let Some(text) = skipped_text(used, "run:") {
+        if let Some(text) = skipped_text(scan_use, "run:") {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
             let scan = CommandLine::scan().with(&repeated_options(self.context)).to_string();
@@ -546,21 +571,15 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Lets `write` print text for people. With `--json` it goes to standard error, where a failure is ignored.
-    fn with_text(
+    fn print_text(
         &mut self,
-        shown: PrintablePlan<'_>,
+        printable: PrintablePlan<'_>,
         write: impl FnOnce(&mut PlanText<'_>) -> io::Result<()>,
     ) -> Result<(), OpError> {
-        let mut buffer = output::TextWriter(Vec::new());
-        write(&mut PlanText {
-            context: self.context,
-            request: &self.request,
-            host: shown.host,
-            plan: shown.plan,
-            hash: shown.hash,
-            loss: shown.loss,
-            out: &mut buffer,
-        })?;
+        let mut buffer = output::EscapingWriter(Vec::new());
+        let PrintablePlan { host, plan, hash, loss } = printable;
+        let context = self.context;
+        write(&mut PlanText { context, request: &self.request, host, plan, hash, loss, out: &mut buffer })?;
         if self.json {
             let _ = output::stderr().write_all(buffer.0.trim_ascii_start());
             return Ok(());
@@ -569,7 +588,7 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Prints a message for people. With `--json` it goes to standard error.
-    pub(super) fn note(&mut self, text: &str) -> Result<(), OpError> {
+    pub(super) fn print_note(&mut self, text: &str) -> Result<(), OpError> {
         if self.json {
             output::note(text);
             return Ok(());
@@ -577,7 +596,7 @@ impl<'a> PlanRun<'a> {
         Ok(output::paragraph(self.out, 0, text)?)
     }
 
-    /// Names the way that loses less, for a plan that does not end with it as the next step.
+    /// Prints `better_step` as a note, for a plan whose output ends with another next step.
     fn note_better_step(&mut self) -> Result<(), OpError> {
         let better = self.better_step.take().unwrap_or(NextStep::NOTHING);
         let Some(text) = better.text() else {
@@ -585,12 +604,13 @@ impl<'a> PlanRun<'a> {
         };
         let text = format!("Another way loses less. {text}");
         let command = better.command();
-        self.note(&output::lines(["", &text].into_iter().chain(command.as_deref())))
+        self.print_note(&output::join_lines(["", &text].into_iter().chain(command.as_deref())))
     }
 
-    pub(super) fn progress_line(&mut self, line: ProgressLine) -> Result<(), OpError> {
+    /// Prints the progress with `--json`. In text, the status line shows it.
+    pub(super) fn print_progress(&mut self, line: ProgressLine) -> Result<(), OpError> {
         if self.json {
-            JsonReport::new(self.out).line(&JsonLine::Progress(line))?;
+            JsonReport::new(self.out).write_line(&JsonLine::Progress(line))?;
         }
         Ok(())
     }
@@ -599,49 +619,56 @@ impl<'a> PlanRun<'a> {
         if self.json { Box::new(JsonReport::new(self.out)) } else { Box::new(TextReport::new(self.out)) }
     }
 
-    /// Ends an evacuation whose plan is applied or has nothing to do. It sets `sequel` if the copies need a salvage,
-    /// and else prints the change that the operator must make to the broker's configuration.
-    ///
-    /// Returns whether there is a sequel. That prints the summary, and the exit code is then that of the copy alone.
-    fn end_evacuation(&mut self, shown: PrintablePlan<'_>, summary: &mut Summary) -> Result<bool, OpError> {
-        let (Request::Evacuate(request), Some(change)) = (&self.request, shown.plan.config_change()) else {
-            return Ok(false);
+    /// Ends an evacuation whose plan is applied or has nothing to do. It sets `pending_salvage` if the copies need a
+    /// salvage, and else prints the change that the operator must make to the broker's configuration.
+    fn end_evacuation(&mut self, printable: PrintablePlan<'_>, summary: &mut RunSummary) -> Result<(), OpError> {
+        let (Request::Evacuate(request), Some(change)) = (&self.request, printable.plan.config_change()) else {
+            return Ok(());
         };
-        let is_applied = summary.job.is_some() && summary.cause.is_none();
-        if !is_applied && has_work(shown.plan) {
-            return Ok(false);
+        let is_applied = summary.job_id.is_some() && summary.cause.is_none();
+        if !is_applied && has_work(printable.plan) {
+            return Ok(());
         }
-        let context = shown.plan.evacuation().and_then(|_| request.salvage_context(self.context, shown.host));
-        self.sequel = context.map(|context| (context, shown.host.candidate.clone()));
-        let is_partial = shown.plan.partitions().any(|log| log.verdict.is_unresolved());
-        if self.sequel.is_some() {
+        // `evacuation` is `Some` only for a plan that copies partitions. `is_partial` means that some have no copy.
+        let context = printable.plan.evacuation().and_then(|_| request.salvage_context(self.context, printable.host));
+        self.pending_salvage = context.map(|context| (context, printable.host.candidate.clone()));
+        let is_partial = printable.plan.partitions().any(|log| log.verdict.is_unresolved());
+        if self.pending_salvage.is_some() {
             summary.exit = if is_partial { Exit::Findings } else { Exit::Ok };
-            self.with_text(shown, |text| writeln!(text.out))?;
-            return Ok(true);
+            return self.print_text(printable, |text| writeln!(text.out));
         }
-        let keeps_old_disk = is_partial && shown.plan.evacuation().is_some();
+        let keeps_old_disk = is_partial && printable.plan.evacuation().is_some();
         let step = StepKind::ReplaceLogDir { change: change.to_owned(), keeps_old_disk };
-        let next = NextStep::from(step).about(FindingCode::DuplicatePartition);
-        summary.advice = SummaryAdvice::of(&next, Some(shown.loss));
-        self.with_text(shown, |text| {
+        let next = NextStep::from(step).with_finding_code(FindingCode::DuplicatePartition);
+        summary.advice = SummaryAdvice::from_step(&next, Some(printable.loss));
+        self.print_text(printable, |text| {
             writeln!(text.out)?;
             write_next_step(text.out, &next)
-        })?;
-        Ok(false)
+        })
     }
 }
 
 /// Prints what the making of a plan shows before the plan itself.
-struct Printer<'a, 'run> {
+struct PlanningPrinter<'a, 'run> {
     run: &'a mut PlanRun<'run>,
     host: &'a Host,
     /// The report of a balance, which also says why it needs no move.
     balance: Option<BalanceReport>,
 }
 
-impl Observer for Printer<'_, '_> {
+impl PlanningPrinter<'_, '_> {
+    /// Makes the plan of the run's request. Returns `None` if there is nothing to plan.
+    fn prepare(&mut self) -> Result<Option<ReviewablePlan>, OpError> {
+        let context = self.run.context;
+        let request = self.run.request.clone();
+        let purpose = self.run.purpose();
+        OfflinePlanner { context, host: self.host, purpose, earlier_scan: None, observer: self }.prepare(&request)
+    }
+}
+
+impl Observer for PlanningPrinter<'_, '_> {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, |line| self.run.progress_line(line))
+        wait_for_draft_plan(handle, |line| self.run.print_progress(line))
     }
 
     /// Prints each reason for refusing a salvage as a finding, so that a script can answer it.
@@ -652,14 +679,15 @@ impl Observer for Printer<'_, '_> {
         let mut report = self.run.report();
         for dir in &plan.log_dirs {
             for log in &dir.partitions {
-                refusals(log).try_for_each(|finding| report.finding(Some(&dir.path), Some(&log.dir_name), finding))?;
+                salvage_refusals(log)
+                    .try_for_each(|finding| report.finding(Some(&dir.path), Some(&log.dir_name), finding))?;
             }
         }
         Ok(())
     }
 
-    fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
-        self.run.cleanup.map_or(Ok(()), |cleanup| (cleanup.on_draft)(self.run, self.host, read, made))
+    fn on_cleanup(&mut self, inspection: &CleanupInspection, draft: &CleanupDraft) -> Result<(), OpError> {
+        self.run.cleanup_hooks.map_or(Ok(()), |cleanup| (cleanup.on_draft)(self.run, self.host, inspection, draft))
     }
 
     fn on_balance(&mut self, report: &BalanceReport) -> Result<(), OpError> {
@@ -668,72 +696,71 @@ impl Observer for Printer<'_, '_> {
     }
 
     fn on_nodes(&mut self, nodes: &[&NodeFacts]) -> Result<(), OpError> {
-        Ok(write_nodes(self.run.out, nodes, self.run.json)?)
+        Ok(write_metadata_nodes(self.run.out, nodes, self.run.json)?)
     }
 }
 
-/// Runs `recover --before-start`. `base` is the recovery that `run` requests. Without `--apply`, only the first plan is
-/// shown.
+/// Runs `recover --before-start`, which applies several plans without an operator. `recovery` is the request of `run`.
 ///
-/// It first finishes an interrupted job. Then it applies one fix or repair at a time and inspects the broker again,
-/// until only the recovery is left. `tried` keeps a failed request from being repeated.
-pub(super) fn run_unattended(mut run: PlanRun<'_>, base: &RecoverRequest) -> Result<Exit, OpError> {
-    let mut host = match run.open()? {
+/// It first finishes an interrupted job. Then it applies one plan at a time that keeps Kafka from deleting records, and
+/// inspects the broker again, until only the recovery is left. Without `--apply`, only the first plan is shown.
+pub(super) fn run_unattended(mut run: PlanRun<'_>, recovery: &RecoverRequest) -> Result<Exit, OpError> {
+    let mut host = match run.open_host()? {
         ControlFlow::Continue(host) => host,
         ControlFlow::Break(exit) => return Ok(exit),
     };
     let context = run.context;
     let mut progress = ScanProgress;
-    if run.answers.apply
+    if run.apply_args.apply
         && let Some(stored) = Advisor::new(context, &host, None, &mut progress).job_to_finish()
     {
         let loss = PlanStore::new(&context.state_dir()?.value).loss_of(&stored);
-        let shown = PrintablePlan { host: &host, plan: &stored.plan, hash: &stored.hash, loss: &loss };
-        run.print_plan(shown)?;
-        match run.apply(shown, &stored)? {
+        let printable = PrintablePlan { host: &host, plan: &stored.plan, hash: &stored.hash, loss: &loss };
+        run.print_plan(printable)?;
+        match run.apply(printable, &stored)? {
             Exit::Stopped => return Ok(Exit::Stopped),
             exit => run.unfixed_problems += usize::from(exit != Exit::Ok),
         }
         host = host.refreshed();
     }
-    let mut tried = Vec::new();
+    let mut tried_requests = Vec::new();
     loop {
         let mut advisor = Advisor::new(context, &host, None, &mut progress);
-        let step = if let Some(fix) = advisor.unattended_fix(&tried) {
+        let step = if let Some(fix) = advisor.unattended_fix(&tried_requests) {
             fix
         } else {
-            let planned = match prepare_unattended_step(&mut run, &host) {
+            let planned = match prepare_plan(&mut run, &host) {
                 Ok(planned) => planned,
-                Err(error) => return run.refuse(&host, None, error.into()),
+                Err(error) => return run.report_refusal(&host, None, error.into()),
             };
-            match advisor.unattended_repair(base, &planned, &tried)? {
+            match advisor.unattended_repair(recovery, &planned, &tried_requests)? {
                 Some(repair) => repair,
-                None => return finish_unattended_step(&mut run, &host, &planned),
+                None => return apply_unattended(&mut run, &host, &planned),
             }
         };
         let exit = run_unattended_step(&mut run, &host, &step)?;
-        if matches!(step.request, Request::Recover(_)) || exit == Exit::Stopped || !run.answers.apply {
+        let is_last_step = matches!(step.request, Request::Recover(_)) || !run.apply_args.apply;
+        if is_last_step || exit == Exit::Stopped {
             return Ok(exit);
         }
         run.unfixed_problems += usize::from(exit != Exit::Ok);
-        tried.push(step.request);
+        tried_requests.push(step.request);
         host = host.refreshed();
     }
 }
 
-/// Plans `step`, prints it and applies it.
-fn run_unattended_step(outer: &mut PlanRun<'_>, host: &Host, step: &RequestStep) -> Result<Exit, OpError> {
-    let mut run = PlanRun::new(&step.context, step.request.clone(), outer.answers, outer.json, outer.out);
-    let planned = match prepare_unattended_step(&mut run, host) {
+fn run_unattended_step(outer: &mut PlanRun<'_>, host: &Host, step: &StepCommand) -> Result<Exit, OpError> {
+    let mut run = PlanRun::new(&step.context, step.request.clone(), outer.apply_args, outer.json, outer.out);
+    let planned = match prepare_plan(&mut run, host) {
         Ok(planned) => planned,
-        Err(error) => return run.refuse(host, None, error.into()),
+        Err(error) => return run.report_refusal(host, None, error.into()),
     };
     run.unfixed_problems = outer.unfixed_problems;
-    finish_unattended_step(&mut run, host, &planned)
+    apply_unattended(&mut run, host, &planned)
 }
 
 /// Prints a plan and applies it. A loss gives exit code 3, so that the service manager reports it.
-fn finish_unattended_step(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit, OpError> {
+fn apply_unattended(run: &mut PlanRun<'_>, host: &Host, planned: &ReviewablePlan) -> Result<Exit, OpError> {
     run.unfixed_problems += count_lost_ranges(&planned.loss);
     if matches!(run.request, Request::Recover(_)) {
         for problem in losses_for_the_operator(host) {
@@ -742,14 +769,9 @@ fn finish_unattended_step(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared
             run.unfixed_problems += 1;
         }
     }
-    run.show(host, planned)
+    run.show_or_apply(host, planned)
 }
 
-fn prepare_unattended_step(run: &mut PlanRun<'_>, host: &Host) -> Result<Prepared, OpError> {
-    let context = run.context;
-    let request = run.request.clone();
-    let purpose = run.purpose();
-    let mut printer = Printer { run, host, balance: None };
-    let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut printer };
-    planner.prepare(&request)?.ok_or_else(|| OpError::refused("there is nothing to plan"))
+fn prepare_plan(run: &mut PlanRun<'_>, host: &Host) -> Result<ReviewablePlan, OpError> {
+    PlanningPrinter { run, host, balance: None }.prepare()?.ok_or_else(|| OpError::refused("there is nothing to plan"))
 }

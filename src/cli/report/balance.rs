@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::{JsonReport, Report as _, Summary};
+use super::{JsonReport, Report as _, RunSummary};
 use crate::cli::output::{self, Align, Foldable, Style, Table};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Exit;
@@ -24,14 +24,17 @@ pub(crate) struct BalanceLine {
     bytes_after: u64,
 }
 
-/// Writes the answer, the log dirs before and after the moves, and what was left out.
+/// Writes the headline, the log dirs before and after the moves, and a warning for what the balance leaves out.
 pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<()> {
     let dirs = &report.balance.dirs;
     if json {
         let mut json = JsonReport::new(out);
         for dir in dirs {
             let DirBalance { bytes, share, bytes_after, .. } = *dir;
-            json.line_of("balance", &BalanceLine { dir: dir.dir.display().to_string(), bytes, share, bytes_after })?;
+            json.write_line_of_kind(
+                "balance",
+                &BalanceLine { dir: dir.dir.display().to_string(), bytes, share, bytes_after },
+            )?;
         }
         return report.left_out.iter().try_for_each(|text| {
             json.finding(None, None, &Finding::new(FindingCode::Volume, Severity::Warning, text))
@@ -47,22 +50,22 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
     for dir in dirs {
         let [now, after, share] = [dir.bytes, dir.bytes_after, dir.share].map(text::bytes);
         table.row(vec![dir.dir.display().to_string(), now, after, share]);
-        table.fold(Foldable::Item(1));
+        table.fold_last_row(Foldable::Item(1));
     }
     writeln!(out)?;
     table.write(out)?;
     for (index, text) in report.left_out.iter().enumerate() {
         let label = format!("{} ", output::warning("Warning:"));
-        Foldable::Item(index).write(out, |out| output::hanging(out, label, text))?;
+        Foldable::Item(index).write(out, |out| output::hanging_paragraph(out, label, text))?;
     }
     Ok(())
 }
 
 /// Ends a run that has nothing to move, and returns its exit code.
 pub(crate) fn end_without_moves(out: &mut dyn Write, report: &BalanceReport, json: bool) -> io::Result<Exit> {
-    let exit = if report.balance.ends_even() && !report.lacks_dir { Exit::Ok } else { Exit::Findings };
+    let exit = if report.balance.is_even_after_moves() && !report.lacks_dir { Exit::Ok } else { Exit::Findings };
     if json {
-        JsonReport::new(out).end(&Summary { exit, ..Summary::empty() })?;
+        JsonReport::new(out).end_without_plan(&RunSummary { exit, ..RunSummary::empty() })?;
     }
     Ok(exit)
 }

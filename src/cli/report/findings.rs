@@ -1,14 +1,13 @@
-//! Prints the parts that the inspecting commands share.
+//! Prints the parts that the inspecting commands share: the verdict, the log dirs, the findings, the repair options of
+//! damaged partitions, and what to do next.
 //!
-//! These are the verdict, the log dirs, the findings and the repair options of damaged partitions. The *route* is the
-//! list of steps back to a broker that serves, and the *next step* is what to do now.
-//!
-//! Output is limited to one page. `Foldable` marks a part that may be left out, and a higher *rank* is left out sooner.
+//! Output is limited to one page. `Foldable` marks a part that may be left out, and its number is its *rank*: a higher
+//! one is left out sooner. A hidden `Item` is counted in a line such as `... 7 more`, and a hidden `Detail` is not.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-use super::{JsonReport, Report as _, RunLine, TextReport, write_lines};
+use super::{JsonReport, Report as _, RunLine, TextReport, write_plan_lines};
 use crate::check::report::HostReport;
 use crate::check::verdict::{StartVerdict, StartupImpact, Urgency};
 use crate::cli::output::{self, Align, Foldable, Style, Table, heading, paragraph};
@@ -25,7 +24,7 @@ use crate::present::account;
 use crate::present::broker_verdict::{health_headline, start_headline};
 use crate::present::findings::{FindingLayout, FindingRow, Occasion, printable, sections};
 use crate::present::offline::repair_options::{PartitionRepairs, option_name};
-use crate::present::route::{hint_text, risk, totals};
+use crate::present::route::{hint_text, risk, total_lines};
 use crate::present::startup::last_stop::LastStop;
 use crate::present::status::{ShutdownState, StatusLogDir};
 use crate::present::text::{bytes, count};
@@ -33,7 +32,7 @@ use crate::present::volumes::filled_text;
 use crate::route::next_step::NextStep;
 use crate::terms::{CommandLine, Order};
 
-/// A longer subject gets a line of its own.
+/// A row's subject is its first column, such as a partition's name. A longer one gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
 
 /// The rank of the route's totals. It is high, so that a full page drops them before the findings that lose records.
@@ -42,7 +41,7 @@ const TOTALS_RANK: usize = 8;
 /// For how many partitions the repair options are listed without `--verbose`.
 const MAX_REPAIR_TABLES: usize = 1;
 
-pub(in crate::cli) fn layout() -> FindingLayout {
+pub(in crate::cli) fn finding_layout() -> FindingLayout {
     if output::verbose() { FindingLayout::Verbose } else { FindingLayout::Brief }
 }
 
@@ -67,8 +66,8 @@ fn impact_style(impact: StartupImpact) -> Style {
     }
 }
 
-/// Returns the verdict of a report with its color.
-pub(in crate::cli) fn headline(report: &HostReport) -> (Style, String) {
+/// Returns the verdict on a stopped broker, or the health of a running one, with its color.
+pub(in crate::cli) fn styled_headline(report: &HostReport) -> (Style, String) {
     let Some(health) = &report.health else {
         return (verdict_style(report.assessment.verdict), start_headline(report));
     };
@@ -82,18 +81,18 @@ pub(in crate::cli) fn headline(report: &HostReport) -> (Style, String) {
 
 /// Prints what has filled a volume of a stopped broker.
 pub(in crate::cli) fn write_filled_volume(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
-    report.filled_volume().map_or(Ok(()), |volume| write_answer(out, Style::Warning, &filled_text(volume)))
+    report.nearly_full_volume().map_or(Ok(()), |volume| write_verdict_note(out, Style::Warning, &filled_text(volume)))
 }
 
 /// Prints the diagnoses that the verdict does not show, each after an empty line.
 pub(in crate::cli) fn write_diagnoses(out: &mut dyn Write, report: &HostReport, next: &NextStep) -> io::Result<()> {
-    for (index, found) in report.other_diagnoses(next).enumerate() {
+    for (index, diagnosis) in report.other_diagnoses(next).enumerate() {
         Foldable::Item(index).write(out, |out| {
             writeln!(out)?;
-            let code = output::dim(format!("[{}]", found.code));
-            paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
-            if found.step() != *next {
-                paragraph(out, 2, printable(&found.step_text()))?;
+            let code = output::dim(format!("[{}]", diagnosis.code));
+            paragraph(out, 0, format!("{} {code}", printable(&diagnosis.reason)))?;
+            if diagnosis.step() != *next {
+                paragraph(out, 2, printable(&diagnosis.step_text()))?;
             }
             Ok(())
         })?;
@@ -106,14 +105,13 @@ pub(in crate::cli) fn write_verdict(out: &mut dyn Write, style: Style, text: &st
 }
 
 /// Prints a sentence that adds to the verdict.
-pub(in crate::cli) fn write_answer(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
+pub(in crate::cli) fn write_verdict_note(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
     paragraph(out, 0, style.paint(printable(text)))
 }
 
 /// Prints why the broker stopped, unless a finding shows that.
 pub(in crate::cli) fn write_last_stop(out: &mut dyn Write, stop: Option<&LastStop>) -> io::Result<()> {
-    let note = stop.and_then(LastStop::note);
-    note.map_or(Ok(()), |text| write_answer(out, Style::Plain, text))
+    stop.and_then(LastStop::text_unless_reported).map_or(Ok(()), |text| write_verdict_note(out, Style::Plain, text))
 }
 
 /// Prints one section for each impact that occurs, each after an empty line.
@@ -133,33 +131,33 @@ pub(in crate::cli) fn write_findings(
             writeln!(out, "{}", style.paint(&section.title))?;
             write_rows(out, &section.rows, index)?;
         }
-        if let Some(hidden) = &section.hidden {
+        if let Some(hidden) = &section.hidden_text {
             paragraph(out, 0, output::dim(hidden))?;
         }
     }
     Ok(())
 }
 
-/// Prints the rows of a section. A full page keeps the first row of each code before any second one.
-fn write_rows(out: &mut dyn Write, rows: &[FindingRow], rank: usize) -> io::Result<()> {
+/// Prints the rows of a section. Each repetition of a code ranks like a row three sections further down, so a full page
+/// leaves out repetitions first.
+fn write_rows(out: &mut dyn Write, rows: &[FindingRow], section_rank: usize) -> io::Result<()> {
     let widths = rows.iter().map(|row| output::width(&row.subject));
-    let width = widths.filter(|width| *width <= MAX_SUBJECT_WIDTH).max();
-    let width = width.unwrap_or(0).max(2);
-    let indent = width + 4;
-    let mut seen = HashMap::<&str, usize>::new();
+    let subject_width = widths.filter(|width| *width <= MAX_SUBJECT_WIDTH).max().unwrap_or(0).max(2);
+    let indent = subject_width + 4;
+    let mut rows_per_code = HashMap::<&str, usize>::new();
     let mut ranked = Vec::new();
     for row in rows {
-        let similar = seen.entry(&row.code).or_default();
-        ranked.push((rank + 3 * *similar, row));
-        *similar += 1;
+        let earlier_rows = rows_per_code.entry(&row.code).or_default();
+        ranked.push((section_rank + 3 * *earlier_rows, row));
+        *earlier_rows += 1;
     }
     ranked.order_by_key(|(rank, _)| *rank);
     for (rank, row) in ranked {
         let text = format!("{} {}", row.text, output::dim(format!("[{}]", row.code)));
         Foldable::Item(rank).write(out, |out| {
-            if let Some(padding) = width.checked_sub(output::width(&row.subject)) {
+            if let Some(padding) = subject_width.checked_sub(output::width(&row.subject)) {
                 let prefix = format!("  {}{}  ", row.subject, " ".repeat(padding));
-                output::hanging(out, prefix, text)?;
+                output::hanging_paragraph(out, prefix, text)?;
             } else {
                 writeln!(out, "  {}", row.subject)?;
                 paragraph(out, indent, text)?;
@@ -180,7 +178,7 @@ pub(in crate::cli) fn write_provenance(out: &mut dyn Write, run: &RunLine) -> io
 }
 
 /// Prints the next step after an empty line. The options that selected this broker are added to `command`.
-pub(in crate::cli) fn write_next(
+pub(in crate::cli) fn write_next_command(
     out: &mut dyn Write,
     context: &Context,
     text: &str,
@@ -202,21 +200,20 @@ pub(in crate::cli) fn write_next_step(out: &mut dyn Write, step: &NextStep) -> i
             let text = format!("{text} This shows the plan, and --apply applies it:");
             output::next_command(out, &printable(&text), command)
         }
-        None => output::next(out, printable(&text)),
+        None => output::next_advice(out, printable(&text)),
     }
 }
 
 /// Prints a loss account after an empty line, unless it has no entry.
-pub(in crate::cli) fn write_account(out: &mut dyn Write, loss: &LossAccount) -> io::Result<()> {
+pub(in crate::cli) fn write_loss_account(out: &mut dyn Write, loss: &LossAccount) -> io::Result<()> {
     if loss.entries.is_empty() {
         return Ok(());
     }
-    let lines = if output::verbose() { account::detail_lines(loss) } else { account::lines(loss) };
+    let lines = if output::verbose() { account::detail_lines(loss) } else { account::summary_lines(loss) };
     writeln!(out, "\n{}", heading("Records lost if the broker starts now"))?;
-    write_lines(out, &lines)
+    write_plan_lines(out, &lines)
 }
 
-/// Prints the table of log dirs, after an empty line.
 pub(in crate::cli) fn write_log_dirs(
     out: &mut dyn Write,
     dirs: &[StatusLogDir],
@@ -248,24 +245,30 @@ pub(in crate::cli) fn write_log_dirs(
             ShutdownState::Clean => output::good("clean"),
             ShutdownState::Unclean => output::warning("unclean"),
         };
+        // `shown` leaves out the metadata log. `logs` and `bytes` only tell whether the totals are known.
         let (partitions, size) = dir.shown;
         let totals = [dir.logs.map(|_| count(partitions)), dir.bytes.map(|_| bytes(size)), dir.scan_bytes.map(bytes)];
         let mut cells = vec![printable(&dir.dir), state.to_string()];
         cells.extend(totals.map(|total| total.unwrap_or_else(|| "unknown".to_owned())));
         table.row(cells);
         let is_failed = matches!(dir.state, ShutdownState::Unreadable) || broker_state.is_offline(dir.dir.as_ref());
-        table.fold(Foldable::Item(if is_failed { 0 } else { 3 }));
+        // A full page leaves out the healthy log dirs before the failed ones.
+        table.fold_last_row(Foldable::Item(if is_failed { 0 } else { 3 }));
     }
     writeln!(out)?;
     table.write(out)
 }
 
 /// Prints a warning for each record of the state dir that cannot be read, and returns the exit status for them.
-pub(in crate::cli) fn report_unreadable(messages: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
+pub(in crate::cli) fn report_unreadable_state(
+    messages: &[String],
+    json: bool,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
     for text in messages {
         if json {
             let next = CommandLine::audit().to_string();
-            JsonReport::new(out).broker_finding("state_unreadable", Severity::Warning, text, &next)?;
+            JsonReport::new(out).write_broker_finding("state_unreadable", Severity::Warning, text, &next)?;
         } else {
             paragraph(out, 0, output::warning(text))?;
         }
@@ -273,7 +276,7 @@ pub(in crate::cli) fn report_unreadable(messages: &[String], json: bool, out: &m
     Ok(if messages.is_empty() { Exit::Ok } else { Exit::Findings })
 }
 
-/// Prints the route after an empty line, as far as it says more than the next step.
+/// Prints the *route*, the steps back to a broker that serves, if there are several. The route's hints follow.
 pub(in crate::cli) fn write_route(out: &mut dyn Write, next: &Proposal) -> io::Result<()> {
     let Some(outline) = &next.outline else {
         return Ok(());
@@ -281,25 +284,26 @@ pub(in crate::cli) fn write_route(out: &mut dyn Write, next: &Proposal) -> io::R
     if outline.has_several_steps() {
         writeln!(out, "\n{}", heading(format!("The way back ({})", risk(outline).0)))?;
         let mut table = Table::without_headings(&[Align::Right, Align::Left]).indented(2);
-        for (index, step) in outline.listed().enumerate() {
+        for (index, step) in outline.listed_steps().enumerate() {
             let effect = if step.effect.is_empty() { String::new() } else { format!(" ({})", step.effect) };
             table.row(vec![(index + 1).to_string(), format!("{}{effect}", printable(&step.title))]);
         }
         table.write(out)?;
-        Foldable::Detail(TOTALS_RANK).write(out, |out| write_lines(out, &totals(outline)))?;
+        Foldable::Detail(TOTALS_RANK).write(out, |out| write_plan_lines(out, &total_lines(outline)))?;
     }
     for hint in &outline.hints {
-        let (text, command) = hint_text(hint, &next.shown.options);
+        let (text, command) = hint_text(hint, &next.next_step.options);
         Foldable::Detail(1).write(out, |out| {
             writeln!(out)?;
-            output::hanging(out, "Hint: ", printable(&text))?;
+            output::hanging_paragraph(out, "Hint: ", printable(&text))?;
             command.map_or(Ok(()), |command| writeln!(out, "      {command}"))
         })?;
     }
     Ok(())
 }
 
-/// Prints a table for each partition, the option that loses the least first.
+/// Prints the repair options of each partition, the one that loses the least first. `can_apply_rest` says whether the
+/// plan has work for other partitions, which needs no decision.
 pub(in crate::cli) fn write_repair_options(
     out: &mut dyn Write,
     repairs: &[PartitionRepairs],
@@ -308,19 +312,20 @@ pub(in crate::cli) fn write_repair_options(
     let max = if output::verbose() { usize::MAX } else { MAX_REPAIR_TABLES };
     for partition in repairs.iter().take(max) {
         writeln!(out)?;
-        let title = heading(format!("Repair options for {}", partition.dir_name));
-        paragraph(out, 0, title)?;
+        paragraph(out, 0, heading(format!("Repair options for {}", partition.dir_name)))?;
         let columns = ["OPTION", "LOSES", "RESULT"].map(|name| (name, Align::Left));
         let mut table = Table::new(&columns).indented(2);
+        // `Ask` is the option to decide later, which needs no row.
         for option in partition.options.iter().filter(|option| option.decision != OnLoss::Ask) {
             let result = match &option.outcome {
                 Ok(text) => text.clone(),
+                // This option is available with a clean shutdown marker, and `why` names the flag that writes one.
                 Err(why) if option.needs_marker => why.clone(),
                 Err(why) => format!("Not available. {why}"),
             };
             table.row(vec![option_name(option.decision).to_owned(), option.lost_text(), result]);
             if option.outcome.is_err() {
-                table.fold(Foldable::Detail(2));
+                table.fold_last_row(Foldable::Detail(2));
             }
         }
         table.write(out)?;
@@ -329,8 +334,8 @@ pub(in crate::cli) fn write_repair_options(
     if let hidden @ 1.. = repairs.len().saturating_sub(max) {
         paragraph(out, 0, format!("--verbose shows the options of {hidden} more."))?;
     }
-    let all = if repairs.len() > 1 { ", or --decide rest=best" } else { "" };
-    let rest =
+    let hint_for_all = if repairs.len() > 1 { ", or --decide rest=best" } else { "" };
+    let hint_on_apply =
         if can_apply_rest { " With --apply and no decision, krescue recovers only the other partitions." } else { "" };
-    paragraph(out, 0, format!("Choose with --decide PARTITION=OPTION{all}.{rest}"))
+    paragraph(out, 0, format!("Choose with --decide PARTITION=OPTION{hint_for_all}.{hint_on_apply}"))
 }

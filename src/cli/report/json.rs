@@ -9,20 +9,20 @@ use serde::Serialize;
 use super::line::{
     AdminPlanLine, AdminSummaryLine, FindingLine, FreedLine, LogDirLine, MovingLine, PartitionLine, PlanTotals,
     ProblemLine, ProgressLine, RangeLine, RunLine, SegmentLine, StartupFindingLine, StepLine, SummaryAdvice,
-    SummaryLine, path, range_lines, time,
+    SummaryLine, lossy_path, range_lines, rfc3339_or_none,
 };
-use super::parts::{Report, Summary};
+use super::parts::{Report, RunSummary};
 use crate::cli::output::write_json_line;
 use crate::disk::{RealStorage, Storage as _};
-use crate::engine::audit::action_lengths;
+use crate::engine::audit::action_name_and_lengths;
 use crate::log::{Finding, Severity};
 use crate::ops::next_step::Proposal;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::plan::{DirRepair, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict};
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::{PartitionPlanState, known_ends};
-use crate::present::partition_text::decision;
+use crate::present::offline::{PartitionPlanState, known_start_and_end};
+use crate::present::partition_text::chosen_repair;
 use crate::present::status::segment_bytes;
 use crate::terms::Offset;
 
@@ -61,7 +61,7 @@ pub(crate) enum JsonLine<'a> {
     AdminSummary(Box<AdminSummaryLine>),
 }
 
-/// What is printed for a partition after its findings.
+/// What is printed for each partition of a plan, after its findings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PartitionContents {
     Segments,
@@ -80,7 +80,7 @@ impl<'a> JsonReport<'a> {
     }
 
     /// Prints one line. A progress line is flushed, because the reader is waiting for it.
-    pub(crate) fn line(&mut self, line: &JsonLine<'_>) -> io::Result<()> {
+    pub(crate) fn write_line(&mut self, line: &JsonLine<'_>) -> io::Result<()> {
         write_json_line(self.out, line)?;
         match line {
             JsonLine::Progress(_) => self.out.flush(),
@@ -89,7 +89,7 @@ impl<'a> JsonReport<'a> {
     }
 
     /// Prints a line that only one command has: its `kind`, and then its `fields`.
-    pub(crate) fn line_of<T: Serialize>(&mut self, kind: &str, fields: &T) -> io::Result<()> {
+    pub(crate) fn write_line_of_kind<T: Serialize>(&mut self, kind: &str, fields: &T) -> io::Result<()> {
         #[derive(Serialize)]
         struct Tagged<'a, T> {
             kind: &'a str,
@@ -98,63 +98,39 @@ impl<'a> JsonReport<'a> {
         }
         write_json_line(self.out, &Tagged { kind, fields })
     }
-}
 
-impl Report for JsonReport<'_> {
-    fn run(&mut self, run: &RunLine) -> io::Result<()> {
-        self.line(&JsonLine::Run(run))
-    }
-
-    fn finding(&mut self, dir: Option<&Path>, partition: Option<&str>, finding: &Finding) -> io::Result<()> {
-        self.line(&JsonLine::Finding(finding_line(dir, partition, finding)))
-    }
-
-    fn problem(&mut self, problem: &Problem) -> io::Result<()> {
-        let finding = finding_line(problem.dir.as_deref(), problem.partition.as_deref(), &problem.finding);
-        self.line(&JsonLine::Problem(Box::new(ProblemLine {
-            finding,
-            rule: problem.kind,
-            at_startup: problem.at_startup,
-            line: problem.line,
-            fix: !problem.fixes.is_empty(),
-        })))
-    }
-}
-
-impl JsonReport<'_> {
-    /// Prints each log dir of a plan and its partitions.
-    pub(crate) fn plan(&mut self, plan: &RecoveryPlan, contents: PartitionContents) -> io::Result<()> {
+    pub(crate) fn write_plan(&mut self, plan: &RecoveryPlan, contents: PartitionContents) -> io::Result<()> {
         for dir in &plan.log_dirs {
-            self.log_dir(dir)?;
+            self.write_log_dir(dir)?;
             for finding in &dir.findings {
                 self.finding(Some(&dir.path), None, finding)?;
             }
             for repair in &dir.mends {
-                self.repair(dir, repair)?;
+                self.write_repair(dir, repair)?;
             }
             for log in &dir.partitions {
                 if contents != PartitionContents::StepsToApply {
-                    self.partition(dir, log, PartitionPlanState::Planned)?;
+                    self.write_partition(dir, log, PartitionPlanState::Planned)?;
                 }
                 for finding in &log.findings {
                     self.finding(Some(&dir.path), Some(&log.dir_name), finding)?;
                 }
                 for line in range_lines(dir, log) {
-                    self.line(&JsonLine::Range(Box::new(line)))?;
+                    self.write_line(&JsonLine::Range(Box::new(line)))?;
                 }
                 if contents == PartitionContents::Segments {
-                    self.segments(dir, log)?;
+                    self.write_segments(dir, log)?;
                 } else if contents == PartitionContents::Steps || log.verdict.is_applied() {
-                    log.steps.iter().try_for_each(|step| self.step(dir, log, step))?;
+                    log.steps.iter().try_for_each(|step| self.write_step(dir, log, step))?;
                 }
             }
         }
         Ok(())
     }
 
-    fn log_dir(&mut self, dir: &LogDirPlan) -> io::Result<()> {
-        self.line(&JsonLine::LogDir(LogDirLine {
-            dir: path(&dir.path),
+    fn write_log_dir(&mut self, dir: &LogDirPlan) -> io::Result<()> {
+        self.write_line(&JsonLine::LogDir(LogDirLine {
+            dir: lossy_path(&dir.path),
             state: dir.stop,
             hand_over: dir.hand_over,
             removes_marker: dir.removes_marker,
@@ -165,12 +141,14 @@ impl JsonReport<'_> {
         }))
     }
 
-    pub(crate) fn partition(
+    /// Prints a partition. `state` says whether its plan is only shown, or how far a job got with it.
+    pub(crate) fn write_partition(
         &mut self,
         dir: &LogDirPlan,
         log: &PartitionPlan,
-        reached: PartitionPlanState,
+        state: PartitionPlanState,
     ) -> io::Result<()> {
+        // `Ask` means that Kafka would delete valid records, and that the operator has yet to choose a repair.
         let (lost_bytes, lost_records, lost_segments) = match &log.verdict {
             Verdict::Ask(ask) => (ask.lost_bytes, ask.lost_records, ask.lost_segments),
             Verdict::Truncate(cut) => (cut.lost_bytes, cut.lost_records, cut.lost_segments),
@@ -183,20 +161,20 @@ impl JsonReport<'_> {
             _ => None,
         };
         let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
-        let [log_start, log_end] = known_ends(log, reached);
-        let is_left = reached != PartitionPlanState::Planned && !log.verdict.is_applied();
+        let [log_start, log_end] = known_start_and_end(log, state);
+        let is_left_unchanged = state != PartitionPlanState::Planned && !log.verdict.is_applied();
         let (topic, partition) = topic_partition(log);
-        self.line(&JsonLine::Partition(Box::new(PartitionLine {
-            dir: path(&dir.path),
+        self.write_line(&JsonLine::Partition(Box::new(PartitionLine {
+            dir: lossy_path(&dir.path),
             dir_name: &log.dir_name,
             topic,
             partition,
             verdict: verdict_name(&log.verdict),
-            cause: cause(&log.verdict),
-            decided: decision(log),
-            in_sync_elsewhere: replicas.map(|replicas| replicas.others().collect()),
+            cause: why_unchanged(&log.verdict),
+            decided: chosen_repair(log),
+            in_sync_elsewhere: replicas.map(|replicas| replicas.other_in_sync().collect()),
             in_sync_as_of: replicas.map(|replicas| replicas.as_of.rfc3339()),
-            applied: match reached {
+            applied: match state {
                 PartitionPlanState::Planned => None,
                 PartitionPlanState::Finished => Some(true),
                 PartitionPlanState::Unfinished => Some(false),
@@ -211,13 +189,13 @@ impl JsonReport<'_> {
             lost_bytes,
             lost_records,
             lost_segments,
-            steps: if is_left { 0 } else { log.steps.len() as u64 },
+            steps: if is_left_unchanged { 0 } else { log.steps.len() as u64 },
             freed_bytes: match &log.verdict {
                 Verdict::Delete(deletion) => deletion.freed,
                 Verdict::Move(relocation) => relocation.freed,
                 _ => 0,
             },
-            to_dir: log.verdict.relocation().map(|relocation| path(&relocation.to)),
+            to_dir: log.verdict.relocation().map(|relocation| lossy_path(&relocation.to)),
             copied_bytes: log.verdict.relocation().map_or(0, |relocation| relocation.copied_bytes),
             groups: match &log.verdict {
                 Verdict::Delete(deletion) => deletion.groups.as_deref(),
@@ -226,13 +204,13 @@ impl JsonReport<'_> {
         })))
     }
 
-    fn segments(&mut self, dir: &LogDirPlan, log: &PartitionPlan) -> io::Result<()> {
+    fn write_segments(&mut self, dir: &LogDirPlan, log: &PartitionPlan) -> io::Result<()> {
         let (topic, partition) = topic_partition(log);
         for segment in &log.segments {
             let file = dir.path.join(&log.dir_name).join(format!("{:020}.log", segment.base_offset.0));
-            let read = segment.valid_bytes.is_some();
-            self.line(&JsonLine::Segment(SegmentLine {
-                dir: path(&dir.path),
+            let was_read = segment.valid_bytes.is_some();
+            self.write_line(&JsonLine::Segment(SegmentLine {
+                dir: lossy_path(&dir.path),
                 topic,
                 partition,
                 dir_name: &log.dir_name,
@@ -241,9 +219,9 @@ impl JsonReport<'_> {
                 bytes: segment.bytes,
                 allocated: RealStorage.stat(&file).ok().map(|stat| stat.allocated),
                 valid_bytes: segment.valid_bytes,
-                batches: (read && segment.skipped_bytes() == 0).then_some(segment.batches),
-                records: read.then_some(segment.records),
-                largest_timestamp: segment.largest_timestamp.and_then(time),
+                batches: (was_read && segment.skipped_bytes() == 0).then_some(segment.batches),
+                records: was_read.then_some(segment.records),
+                largest_timestamp: segment.largest_timestamp.and_then(rfc3339_or_none),
                 scanned: segment.scanned,
                 verdict: None,
                 reason: None,
@@ -254,7 +232,7 @@ impl JsonReport<'_> {
 
     /// Prints a repair of the log dir itself, such as a rewritten checkpoint file, as a `step` line without a
     /// partition.
-    fn repair(&mut self, dir: &LogDirPlan, repair: &DirRepair) -> io::Result<()> {
+    fn write_repair(&mut self, dir: &LogDirPlan, repair: &DirRepair) -> io::Result<()> {
         let (action, from, to, new_name) = match repair {
             DirRepair::Write { text, replaces, .. } => ("write", *replaces, Some(text.len() as u64), None),
             DirRepair::SetOwner { .. } => ("set_owner", None, None, None),
@@ -262,8 +240,8 @@ impl JsonReport<'_> {
             DirRepair::CreateDir { .. } => ("create_dir", None, None, None),
             DirRepair::RenameDir { to, .. } => ("rename_dir", None, None, Some(to.as_str())),
         };
-        self.line(&JsonLine::Step(StepLine {
-            dir: path(&dir.path),
+        self.write_line(&JsonLine::Step(StepLine {
+            dir: lossy_path(&dir.path),
             partition: None,
             file: repair.name(),
             action,
@@ -275,15 +253,15 @@ impl JsonReport<'_> {
         }))
     }
 
-    fn step(&mut self, dir: &LogDirPlan, log: &PartitionPlan, step: &Step) -> io::Result<()> {
-        let (action, from, to) = action_lengths(&step.action);
+    fn write_step(&mut self, dir: &LogDirPlan, log: &PartitionPlan, step: &Step) -> io::Result<()> {
+        let (action, from, to) = action_name_and_lengths(&step.action);
         let new_name = match &step.action {
             StepAction::Rename { to } => Some(to.as_str()),
             StepAction::CopyOut { to, .. } | StepAction::MoveDir { to, .. } => to.to_str(),
             _ => None,
         };
-        self.line(&JsonLine::Step(StepLine {
-            dir: path(&dir.path),
+        self.write_line(&JsonLine::Step(StepLine {
+            dir: lossy_path(&dir.path),
             partition: Some(&log.dir_name),
             file: &step.file,
             action,
@@ -296,7 +274,7 @@ impl JsonReport<'_> {
     }
 
     /// Prints a finding about the whole broker, in the short form that `watch` uses.
-    pub(crate) fn broker_finding(
+    pub(crate) fn write_broker_finding(
         &mut self,
         code: &'static str,
         severity: Severity,
@@ -313,32 +291,29 @@ impl JsonReport<'_> {
             text,
             next,
         };
-        self.line(&JsonLine::BootFinding(line))
+        self.write_line(&JsonLine::BootFinding(line))
     }
 
-    /// Prints the summary of a run with the totals of its plan.
-    pub(crate) fn end_with_plan(&mut self, plan: &RecoveryPlan, summary: &Summary) -> io::Result<()> {
+    pub(crate) fn end_with_plan(&mut self, plan: &RecoveryPlan, summary: &RunSummary) -> io::Result<()> {
         let line = SummaryLine { totals: Some(totals(plan)), class: plan.class(), ..summary_line(summary) };
-        self.line(&JsonLine::Summary(line))
+        self.write_line(&JsonLine::Summary(line))
     }
 
-    /// Prints the summary of a check whose answer is a sentence, and no verdict on a start.
+    /// Prints the summary of a check whose answer is the sentence `text`, and not a verdict on starting the broker.
     pub(crate) fn end_with_headline(&mut self, exit: Exit, text: &str) -> io::Result<()> {
-        let mut summary = Summary { exit, ..Summary::empty() };
+        let mut summary = RunSummary { exit, ..RunSummary::empty() };
         summary.advice.verdict_text = Some(text.to_owned());
-        self.end(&summary)
+        self.end_without_plan(&summary)
     }
 
-    /// Prints the summary of a run that made no plan.
-    pub(crate) fn end(&mut self, summary: &Summary) -> io::Result<()> {
-        self.line(&JsonLine::Summary(summary_line(summary)))
+    pub(crate) fn end_without_plan(&mut self, summary: &RunSummary) -> io::Result<()> {
+        self.write_line(&JsonLine::Summary(summary_line(summary)))
     }
 
-    /// Prints the summary of a run that ended with `error`.
     pub(crate) fn end_with_error(&mut self, error: &OpError) -> io::Result<()> {
-        let mut summary = Summary::empty();
+        let mut summary = RunSummary::empty();
         if error.exit == Exit::Refused {
-            summary.advice = SummaryAdvice::of(&Proposal::outside(error).shown, None);
+            summary.advice = SummaryAdvice::from_step(&Proposal::from_error(error).next_step, None);
         }
         self.end_with_refusal(error, None, summary)
     }
@@ -348,10 +323,10 @@ impl JsonReport<'_> {
         &mut self,
         error: &OpError,
         plan: Option<&RecoveryPlan>,
-        summary: Summary,
+        summary: RunSummary,
     ) -> io::Result<()> {
-        let summary = Summary { exit: error.exit, cause: Some(error.to_string()), ..summary };
-        self.line(&JsonLine::Summary(SummaryLine {
+        let summary = RunSummary { exit: error.exit, cause: Some(error.to_string()), ..summary };
+        self.write_line(&JsonLine::Summary(SummaryLine {
             error_code: Some(error.code.name()),
             totals: plan.map(totals),
             class: plan.and_then(RecoveryPlan::class),
@@ -360,11 +335,32 @@ impl JsonReport<'_> {
     }
 }
 
+impl Report for JsonReport<'_> {
+    fn run(&mut self, run: &RunLine) -> io::Result<()> {
+        self.write_line(&JsonLine::Run(run))
+    }
+
+    fn finding(&mut self, dir: Option<&Path>, partition: Option<&str>, finding: &Finding) -> io::Result<()> {
+        self.write_line(&JsonLine::Finding(finding_line(dir, partition, finding)))
+    }
+
+    fn problem(&mut self, problem: &Problem) -> io::Result<()> {
+        let finding = finding_line(problem.dir.as_deref(), problem.partition.as_deref(), &problem.finding);
+        self.write_line(&JsonLine::Problem(Box::new(ProblemLine {
+            finding,
+            rule: problem.kind,
+            at_startup: problem.at_startup,
+            line: problem.line,
+            fix: !problem.fixes.is_empty(),
+        })))
+    }
+}
+
 fn finding_line<'a>(dir: Option<&Path>, partition: Option<&'a str>, finding: &'a Finding) -> FindingLine<'a> {
     FindingLine {
         code: finding.code,
         severity: finding.severity,
-        dir: dir.map(path),
+        dir: dir.map(lossy_path),
         partition,
         file: finding.file.as_deref(),
         position: finding.position.map(|position| position.0),
@@ -377,14 +373,14 @@ fn finding_line<'a>(dir: Option<&Path>, partition: Option<&'a str>, finding: &'a
     }
 }
 
-fn summary_line(summary: &Summary) -> SummaryLine<'_> {
+fn summary_line(summary: &RunSummary) -> SummaryLine<'_> {
     SummaryLine {
-        plan: summary.plan.as_deref(),
-        stored: summary.stored,
+        plan: summary.plan_hash.as_deref(),
+        stored: summary.is_stored,
         class: None,
         exit: summary.exit.code(),
-        job: summary.job.as_deref(),
-        measured_freed_bytes: summary.freed,
+        job: summary.job_id.as_deref(),
+        measured_freed_bytes: summary.freed_bytes,
         cause: summary.cause.as_deref(),
         error_code: summary.cause.is_some().then(|| ErrorCode::general(summary.exit).name()),
         totals: None,
@@ -393,27 +389,27 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
 }
 
 fn totals(plan: &RecoveryPlan) -> PlanTotals {
-    let sum = PlanSummary::of(plan);
+    let summary = PlanSummary::of(plan);
     let skipped = plan.partitions().filter(|log| matches!(log.verdict, Verdict::Skipped { .. })).count();
     let applied = plan.partitions().filter(|log| log.verdict.is_applied());
-    let of_dirs: usize = plan.log_dirs.iter().map(|dir| dir.findings.len()).sum();
-    let of_logs: usize = plan.partitions().map(|log| log.findings.len()).sum();
+    let dir_findings: usize = plan.log_dirs.iter().map(|dir| dir.findings.len()).sum();
+    let partition_findings: usize = plan.partitions().map(|log| log.findings.len()).sum();
     PlanTotals {
         logs: plan.partitions().count() as u64,
         bytes: plan.partitions().map(segment_bytes).sum(),
-        scan_bytes: sum.startup_reads,
+        scan_bytes: summary.startup_reads,
         steps: applied.map(|log| log.steps.len() as u64).sum(),
-        findings: (of_dirs + of_logs) as u64,
-        changed: sum.changed,
-        ask: sum.asks,
-        refused: sum.refused,
-        unreadable: sum.unreadable,
+        findings: (dir_findings + partition_findings) as u64,
+        changed: summary.changed_partitions,
+        ask: summary.undecided_partitions,
+        refused: summary.refused_partitions,
+        unreadable: summary.unreadable_partitions,
         skipped: skipped as u64,
-        cut_bytes: sum.cut_bytes,
-        lost_bytes: sum.lost_bytes,
-        lost_records: sum.lost_records,
-        quarantine_bytes: sum.quarantine_bytes,
-        freed_bytes: sum.freed_bytes,
+        cut_bytes: summary.cut_bytes,
+        lost_bytes: summary.lost_bytes,
+        lost_records: summary.lost_records,
+        quarantine_bytes: summary.quarantine_bytes,
+        freed_bytes: summary.freed_bytes,
     }
 }
 
@@ -439,8 +435,7 @@ fn verdict_name(verdict: &Verdict) -> &'static str {
     }
 }
 
-/// Returns the reason why a partition stays unchanged.
-fn cause(verdict: &Verdict) -> Option<String> {
+fn why_unchanged(verdict: &Verdict) -> Option<String> {
     match verdict {
         Verdict::Ask(ask) if !ask.accepted => Some("Kafka would delete valid records".to_owned()),
         Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some(cause.clone()),

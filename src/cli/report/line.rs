@@ -1,15 +1,17 @@
 //! The JSON lines that several commands print, about this host and about the running cluster.
 //!
-//! Scripts rely on the field names, and the doc comments become `docs/json.md`. An unknown value is `null`.
+//! Scripts rely on the field names, and the doc comments become `docs/json.md`. An unknown value is `null`. In all
+//! lines, `plan` is a plan's hash and `class` its risk, from A (no data loss) to C (data loss). `logs` counts
+//! partitions, `scan_bytes` is what Kafka scans at startup, and `kafka_line` makes the same change with Kafka's tools.
 
 use std::path::Path;
 
 use serde::Serialize;
 
-use crate::check::health::Writes;
+use crate::check::health::WriteStatus;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
-use crate::check::verdict::{Label, StartVerdict};
+use crate::check::verdict::{StartVerdict, VerdictLabel};
 use crate::engine::{Phase, Progress};
 use crate::log::{Correction, Damage, FindingCode, Severity};
 use crate::ops::next_step::Proposal;
@@ -315,28 +317,28 @@ pub(crate) struct SummaryAdvice {
 }
 
 impl SummaryAdvice {
-    pub(crate) fn of(next: &NextStep, loss: Option<&LossAccount>) -> Self {
+    pub(crate) fn from_step(next: &NextStep, loss: Option<&LossAccount>) -> Self {
         Self { loss_account: loss.cloned(), next: next.fields(), ..Self::default() }
     }
 
-    pub(crate) fn of_report(report: &HostReport, next: &Proposal) -> Self {
+    pub(crate) fn from_report(report: &HostReport, next: &Proposal) -> Self {
         Self {
             last_stop: report.last_stop.clone().map(Box::new),
-            health: report.health.as_ref().map(|health| health.label.name()),
-            healthy: report.health.as_ref().map(|health| health.label == Label::Healthy),
-            writes: report.writes().map(Writes::name),
+            health: report.health.as_ref().map(|health| health.label.json_name()),
+            healthy: report.health.as_ref().map(|health| health.label == VerdictLabel::Healthy),
+            writes: report.writes().map(WriteStatus::name),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             saved_scan: report.saved_scan.clone(),
             route: next.outline.as_deref().and_then(RouteFields::of).map(Box::new),
-            ..Self::of(&next.shown, Some(&report.loss))
+            ..Self::from_step(&next.next_step, Some(&report.loss))
         }
     }
 
     pub(crate) fn set_verdict(&mut self, report: &HostReport) {
         self.verdict = Some(report.assessment.verdict);
         self.verdict_text = Some(start_headline(report));
-        self.not_checked = report.skipped.iter().map(|skipped| skipped.finding.text.clone()).collect();
+        self.not_checked = report.skipped_checks.iter().map(|skipped| skipped.finding.text.clone()).collect();
     }
 }
 
@@ -409,14 +411,13 @@ pub(crate) struct RangeLine<'a> {
     lost_offsets: Vec<[Offset; 2]>,
 }
 
-/// Returns a line for each range that the plan of a partition repairs.
 pub(in crate::cli) fn range_lines<'a>(dir: &LogDirPlan, log: &'a PartitionPlan) -> Vec<RangeLine<'a>> {
     let Some(salvage) = log.verdict.salvage() else {
         return Vec::new();
     };
     let line = |range: &'a SalvagedRange| {
         let mut line = RangeLine {
-            dir: path(&dir.path),
+            dir: lossy_path(&dir.path),
             partition: &log.dir_name,
             file: &range.file,
             position: range.position,
@@ -427,14 +428,16 @@ pub(in crate::cli) fn range_lines<'a>(dir: &LogDirPlan, log: &'a PartitionPlan) 
             donor: None,
             corrections: &[],
             markers: &[],
-            lost_offsets: range.lost(salvage.log_start),
+            lost_offsets: range.lost_runs(salvage.log_start),
         };
         match &range.repair {
             RangeRepair::Copy { donor, .. } => {
-                (line.repair, line.donor) = ("copy", Some(donor.as_str()));
+                line.repair = "copy";
+                line.donor = Some(donor.as_str());
             }
             RangeRepair::Correct { corrections } => {
-                (line.repair, line.corrections) = ("correct", corrections.as_slice());
+                line.repair = "correct";
+                line.corrections = corrections.as_slice();
             }
             RangeRepair::Drop { markers } => line.markers = markers,
         }
@@ -487,7 +490,7 @@ impl<'a> AdminPlanLine<'a> {
     /// Builds the line of `plan`. `options` are the connection options for the same change with Kafka's own tools.
     pub(crate) fn of(plan: &'a AdminPlan, options: &str) -> Self {
         let kafka_line = plan.kafka_command(options);
-        let line = |part, command| AdminChangeLine::of(plan, part, command);
+        let line = |part, command| AdminChangeLine::new(plan, part, command);
         match &plan.kind {
             AdminPlanKind::Single(change) => Self::Single(line(change, kafka_line)),
             AdminPlanKind::Quota { change, levels } => Self::Quota { line: line(change, kafka_line), levels },
@@ -553,25 +556,25 @@ pub(crate) struct AdminChangeLine<'a> {
 }
 
 impl<'a> AdminChangeLine<'a> {
-    fn of(whole: &'a AdminPlan, plan: &'a AdminChange, kafka_line: String) -> Self {
+    fn new(plan: &'a AdminPlan, change: &'a AdminChange, kafka_line: String) -> Self {
         Self {
-            plan: &whole.hash,
-            retained: whole.retained.iter().find(|retained| plan.topic() == Some(retained.topic.as_str())),
-            class: plan.class(),
-            cluster_id: plan.cluster_id.as_deref(),
-            act: &plan.act,
-            topic_id: plan.topic_id.as_deref(),
-            made_anew: plan.made_anew,
-            restores: plan.restores.as_deref(),
-            text: plan.description(),
-            lost_bytes: plan.loss.bytes,
-            lost_records: plan.loss.records,
-            groups: &plan.groups,
-            groups_unasked: &plan.groups_unasked,
-            notes: &plan.notes,
-            mirrors: &plan.mirrors.below,
-            mirrors_unread: &plan.mirrors.unread,
-            can_be_restored: plan.can_be_restored(),
+            plan: &plan.hash,
+            retained: plan.retained.iter().find(|retained| change.topic() == Some(retained.topic.as_str())),
+            class: change.class(),
+            cluster_id: change.cluster_id.as_deref(),
+            act: &change.act,
+            topic_id: change.topic_id.as_deref(),
+            made_anew: change.made_anew,
+            restores: change.restores.as_deref(),
+            text: change.description(),
+            lost_bytes: change.loss.bytes,
+            lost_records: change.loss.records,
+            groups: &change.groups,
+            groups_unasked: &change.groups_unasked,
+            notes: &change.notes,
+            mirrors: &change.mirrors.below,
+            mirrors_unread: &change.mirrors.unread,
+            can_be_restored: change.can_be_restored(),
             kafka_line,
         }
     }
@@ -630,11 +633,11 @@ pub(crate) struct AdminSummaryLine {
 }
 
 /// Returns a time as RFC 3339; `None` for Kafka's "none".
-pub(crate) fn time(time: Timestamp) -> Option<String> {
+pub(crate) fn rfc3339_or_none(time: Timestamp) -> Option<String> {
     (time != Timestamp::NONE).then(|| time.rfc3339())
 }
 
 /// Returns a path as text; bytes that are not UTF-8 become U+FFFD.
-pub(crate) fn path(path: &Path) -> String {
+pub(crate) fn lossy_path(path: &Path) -> String {
     path.display().to_string()
 }

@@ -13,8 +13,8 @@ pub(super) use crate::present::offline::PartitionPlanState;
 pub(super) use json::{JsonLine, JsonReport, PartitionContents};
 pub(super) use line::{
     AdminPlanLine, AdminSummaryLine, FreedLine, MovingLine, ProgressLine, RunLine, StartupFindingLine, SummaryAdvice,
-    path, time,
+    lossy_path, rfc3339_or_none,
 };
-pub(super) use parts::{Report, Summary};
+pub(super) use parts::{Report, RunSummary};
 pub(super) use progress::ProgressReport;
-pub(super) use text::{TextReport, write_lines, write_plan};
+pub(super) use text::{TextReport, write_plan_lines, write_plan_log_dirs};

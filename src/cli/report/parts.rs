@@ -8,30 +8,30 @@ use crate::log::Finding;
 use crate::ops::Exit;
 use crate::plan::preflight::Problem;
 
+/// The outcome of a run, which becomes its last JSON line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::cli) struct Summary {
+pub(in crate::cli) struct RunSummary {
     /// The plan's full hash; `None` where nothing was planned.
-    pub(in crate::cli) plan: Option<String>,
-    /// Whether the plan is in the store.
-    pub(in crate::cli) stored: bool,
+    pub(in crate::cli) plan_hash: Option<String>,
+    pub(in crate::cli) is_stored: bool,
     pub(in crate::cli) exit: Exit,
-    pub(in crate::cli) job: Option<String>,
+    pub(in crate::cli) job_id: Option<String>,
     /// The bytes that a cleanup was measured to free.
-    pub(in crate::cli) freed: Option<u64>,
+    pub(in crate::cli) freed_bytes: Option<u64>,
     /// The reason why the run was refused, failed or stopped.
     pub(in crate::cli) cause: Option<String>,
     pub(in crate::cli) advice: SummaryAdvice,
 }
 
-impl Summary {
+impl RunSummary {
     /// Returns the summary of a run that planned nothing and found nothing.
     pub(in crate::cli) fn empty() -> Self {
         Self {
-            plan: None,
-            stored: false,
+            plan_hash: None,
+            is_stored: false,
             exit: Exit::Ok,
-            job: None,
-            freed: None,
+            job_id: None,
+            freed_bytes: None,
             cause: None,
             advice: SummaryAdvice::default(),
         }

@@ -14,7 +14,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::text;
+use super::protocol_string;
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::format::metadata_record::QuotaEntity;
@@ -23,6 +23,8 @@ use crate::format::metadata_record::QuotaEntity;
 const RETRY_LIMIT: Duration = Duration::from_secs(15);
 
 const PRODUCER_RATE: &str = "producer_byte_rate";
+const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
 
 /// The topic or broker that a setting belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,10 +36,10 @@ pub enum ConfigResource {
 }
 
 impl ConfigResource {
-    fn code(&self) -> i8 {
+    fn type_code(&self) -> i8 {
         match self {
-            Self::Topic(_) => 2,
-            Self::Broker(_) | Self::ClusterDefault => 4,
+            Self::Topic(_) => TOPIC_RESOURCE,
+            Self::Broker(_) | Self::ClusterDefault => BROKER_RESOURCE,
         }
     }
 
@@ -49,11 +51,11 @@ impl ConfigResource {
         }
     }
 
-    fn of(code: i8, name: &str) -> Option<Self> {
-        match (code, name) {
-            (2, name) => Some(Self::Topic(name.to_owned())),
-            (4, "") => Some(Self::ClusterDefault),
-            (4, id) => id.parse().ok().map(Self::Broker),
+    fn from_response(type_code: i8, name: &str) -> Option<Self> {
+        match (type_code, name) {
+            (TOPIC_RESOURCE, name) => Some(Self::Topic(name.to_owned())),
+            (BROKER_RESOURCE, "") => Some(Self::ClusterDefault),
+            (BROKER_RESOURCE, id) => id.parse().ok().map(Self::Broker),
             _ => None,
         }
     }
@@ -77,27 +79,25 @@ pub enum ConfigOrigin {
     Broker,
     /// Set dynamically as the default for all brokers.
     ClusterDefault,
-    /// Set in the broker's `server.properties`.
-    File,
+    ServerProperties,
     Default,
     /// A source that krescue does not recognize.
     Other,
 }
 
 impl ConfigOrigin {
-    fn of(code: i8) -> Self {
+    fn from_code(code: i8) -> Self {
         match code {
             1 => Self::Topic,
             2 => Self::Broker,
             3 => Self::ClusterDefault,
-            4 => Self::File,
+            4 => Self::ServerProperties,
             5 => Self::Default,
             _ => Self::Other,
         }
     }
 }
 
-/// The effective value of a setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigEntry {
     /// The value, or `None` if it is sensitive or not set.
@@ -105,7 +105,7 @@ pub struct ConfigEntry {
     pub origin: ConfigOrigin,
     /// The value that would apply without the topic's override. It is only requested together with all keys, and is
     /// `None` otherwise.
-    pub weaker: Option<String>,
+    pub value_without_override: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -115,10 +115,9 @@ pub(crate) struct ConfigChange {
     pub value: Option<String>,
 }
 
-/// Whether the broker applies a change or only validates it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Alter {
-    Validate,
+pub(crate) enum AlterMode {
+    ValidateOnly,
     Commit,
 }
 
@@ -126,19 +125,19 @@ pub(crate) enum Alter {
 pub(crate) type ResourceConfigs = Result<BTreeMap<String, ConfigEntry>, KafkaError>;
 
 impl Client {
-    /// Asks `whom` for the settings `keys` of `resources`. An empty `keys` requests all settings.
+    /// Asks `recipient` for the settings `keys` of `resources`. An empty `keys` requests all settings.
     /// An error for a single resource is in the map.
-    pub async fn configs(
+    pub async fn describe_configs(
         &self,
-        whom: Recipient,
+        recipient: Recipient,
         resources: &[ConfigResource],
         keys: &[&str],
     ) -> Result<BTreeMap<ConfigResource, ResourceConfigs>, ClientError> {
         let build = |_| {
-            let names = (!keys.is_empty()).then(|| keys.iter().copied().map(text).collect::<Vec<_>>());
+            let names = (!keys.is_empty()).then(|| keys.iter().copied().map(protocol_string).collect::<Vec<_>>());
             let resource = |resource: &ConfigResource| {
                 DescribeConfigsResource::default()
-                    .with_resource_type(resource.code())
+                    .with_resource_type(resource.type_code())
                     .with_resource_name(StrBytes::from_string(resource.name()))
                     .with_configuration_keys(names.clone())
             };
@@ -146,36 +145,36 @@ impl Client {
                 .with_resources(resources.iter().map(resource).collect())
                 .with_include_synonyms(keys.is_empty())
         };
-        let (response, _) = self.ask(whom, build).await?;
-        let mut found = BTreeMap::new();
+        let (response, _) = self.ask(recipient, build).await?;
+        let mut by_resource = BTreeMap::new();
         for result in response.results {
-            let Some(resource) = ConfigResource::of(result.resource_type, &result.resource_name) else {
+            let Some(resource) = ConfigResource::from_response(result.resource_type, &result.resource_name) else {
                 continue;
             };
             let entries = result.configs.into_iter().map(|config| {
                 let entry = ConfigEntry {
-                    weaker: fallback_value(&config.synonyms),
+                    value_without_override: value_without_override(&config.synonyms),
                     value: config.value.map(|value| value.to_string()),
-                    origin: ConfigOrigin::of(config.config_source),
+                    origin: ConfigOrigin::from_code(config.config_source),
                 };
                 (config.name.to_string(), entry)
             });
-            found.insert(resource, KafkaError::check(result.error_code).map(|()| entries.collect()));
+            by_resource.insert(resource, KafkaError::check_code(result.error_code).map(|()| entries.collect()));
         }
-        Ok(found)
+        Ok(by_resource)
     }
 
     /// Works like [`Self::configs`] for one resource, and fails if the broker refuses that resource.
-    pub(crate) async fn configs_of(
+    pub(crate) async fn resource_configs(
         &self,
         resource: ConfigResource,
         keys: &[&str],
     ) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
         // Only a broker knows its own settings.
-        let whom = if let ConfigResource::Broker(id) = resource { Recipient::Broker(id) } else { Recipient::Any };
-        let mut found = self.configs(whom, std::slice::from_ref(&resource), keys).await?;
-        let entries = found.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
-        entries.map_err(|code| code.refusing(format!("the settings of {resource}")))
+        let recipient = if let ConfigResource::Broker(id) = resource { Recipient::Broker(id) } else { Recipient::Any };
+        let mut by_resource = self.describe_configs(recipient, std::slice::from_ref(&resource), keys).await?;
+        let entries = by_resource.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
+        entries.map_err(|code| code.into_refusal(format!("the settings of {resource}")))
     }
 
     /// Changes settings of a resource atomically.
@@ -183,7 +182,7 @@ impl Client {
         &self,
         resource: &ConfigResource,
         changes: &[ConfigChange],
-        alter: Alter,
+        alter: AlterMode,
     ) -> Result<(), ClientError> {
         const SET: i8 = 0;
         const DELETE: i8 = 1;
@@ -195,14 +194,14 @@ impl Client {
                     .with_value(change.value.clone().map(StrBytes::from_string))
             });
             let resource = AlterConfigsResource::default()
-                .with_resource_type(resource.code())
+                .with_resource_type(resource.type_code())
                 .with_resource_name(StrBytes::from_string(resource.name()))
                 .with_configs(configs.collect());
             IncrementalAlterConfigsRequest::default()
                 .with_resources(vec![resource])
-                .with_validate_only(alter == Alter::Validate)
+                .with_validate_only(alter == AlterMode::ValidateOnly)
         };
-        let whom = match resource {
+        let recipient = match resource {
             ConfigResource::Broker(id) => Recipient::Broker(*id),
             ConfigResource::Topic(_) | ConfigResource::ClusterDefault => Recipient::Controller,
         };
@@ -212,7 +211,7 @@ impl Client {
                 check_error_code(answer.error_code, answer.error_message.as_deref(), what)
             })
         };
-        self.ask_with_retries(whom, RETRY_LIMIT, build, check).await.map(|_| ())
+        self.ask_with_retries(recipient, RETRY_LIMIT, build, check).await.map(|_| ())
     }
 
     /// Returns the producer quotas of all users and client ids, in bytes per second on each broker.
@@ -268,22 +267,20 @@ impl Client {
     }
 }
 
-/// Returns the first value that is not the topic's own, in the unit of the topic's key.
-fn fallback_value(synonyms: &[DescribeConfigsSynonym]) -> Option<String> {
-    let mut others = synonyms.iter().filter(|synonym| {
-        let is_own = ConfigOrigin::of(synonym.source) == ConfigOrigin::Topic;
-        !is_own && synonym.value.is_some()
-    });
-    let first = others.next()?;
+/// Returns the first value that is not the topic's own, in the unit of the topic's key. Kafka lists the synonyms in
+/// order of precedence.
+fn value_without_override(synonyms: &[DescribeConfigsSynonym]) -> Option<String> {
+    let is_override = |source| ConfigOrigin::from_code(source) == ConfigOrigin::Topic;
+    let first = synonyms.iter().find(|synonym| !is_override(synonym.source) && synonym.value.is_some())?;
     let value = first.value.as_deref()?;
     // Topic settings are always in milliseconds. Brokers also have `.hours` and `.minutes` synonyms.
-    let unit = match first.name.rsplit_once('.') {
+    let ms_per_unit = match first.name.rsplit_once('.') {
         Some((_, "hours")) => 3_600_000,
         Some((_, "minutes")) => 60_000,
         _ => return Some(value.to_owned()),
     };
     let number: i64 = value.trim().parse().ok()?;
     // A negative value means unlimited, in any unit.
-    let ms = if number < 0 { -1 } else { number.checked_mul(unit)? };
+    let ms = if number < 0 { -1 } else { number.checked_mul(ms_per_unit)? };
     Some(ms.to_string())
 }

@@ -15,7 +15,7 @@ use kafka_protocol::messages::{
     ListGroupsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
 };
 
-use super::{by_topic, text, topic_name};
+use super::{partition_numbers_by_topic, protocol_string, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::format::Cursor;
@@ -25,6 +25,8 @@ use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 const BATCHED_FETCH_VERSION: i16 = 8;
 /// The first version of `FindCoordinator` that takes a list of keys.
 const BATCHED_LOOKUP_VERSION: i16 = 4;
+/// The first version of `ListGroups` that reports the state of a group.
+const GROUP_STATE_VERSION: i16 = 4;
 /// How long a request is retried while a coordinator moves.
 const RETRY_LIMIT: Duration = Duration::from_secs(15);
 
@@ -39,7 +41,7 @@ pub struct ListedGroup {
 }
 
 impl ListedGroup {
-    /// Older brokers report no state, but they reject a commit for a group with members.
+    /// A group without a state counts as empty. That is safe, because a broker rejects a commit if there are members.
     fn has_members(&self) -> bool {
         !matches!(self.state.as_deref(), None | Some("Empty" | "Dead" | ""))
     }
@@ -56,12 +58,11 @@ pub(crate) struct GroupListing {
     /// The brokers that did not list their groups.
     pub(crate) failures: Vec<(i32, ClientError)>,
     /// Why the brokers may have left out groups without an error.
-    pub(crate) hidden: Option<String>,
+    pub(crate) why_incomplete: Option<String>,
 }
 
-/// A group's committed offset for one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Committed {
+pub struct CommittedOffset {
     pub partition: TopicPartition,
     /// The next offset that the group reads.
     pub offset: Offset,
@@ -73,31 +74,31 @@ pub struct Committed {
 
 impl Client {
     /// Returns the groups that broker `id` coordinates.
-    pub async fn groups(&self, id: i32) -> Result<Vec<ListedGroup>, ClientError> {
+    pub async fn list_groups(&self, id: i32) -> Result<Vec<ListedGroup>, ClientError> {
         let (response, version) = self.ask(Recipient::Broker(id), |_| ListGroupsRequest::default()).await?;
         check_error_code(response.error_code, None, || format!("listing the groups of broker {id}"))?;
         let groups = response.groups.into_iter().map(|group| ListedGroup {
             id: group.group_id.to_string(),
             protocol_type: group.protocol_type.to_string(),
-            state: (version >= 4).then(|| group.group_state.to_string()),
+            state: (version >= GROUP_STATE_VERSION).then(|| group.group_state.to_string()),
         });
         Ok(groups.collect())
     }
 
-    /// Lists the groups of all known brokers.
     pub(crate) async fn all_groups(&self) -> GroupListing {
-        let hidden = self.groups_may_be_hidden().await;
-        GroupListing { hidden, ..self.groups_of(self.brokers()).await }
+        let why_incomplete = self.why_groups_may_be_hidden().await;
+        GroupListing { why_incomplete, ..self.list_groups_on(self.broker_ids()).await }
     }
 
     /// Returns those of the groups `ids` that have members. Only their coordinators need to answer.
     pub(crate) async fn groups_with_members(&self, ids: &[&str]) -> Result<BTreeSet<String>, ClientError> {
+        // This updates the addresses of the brokers.
         self.metadata(Some(&[])).await?;
         let mut coordinators = BTreeSet::new();
         for id in ids {
-            coordinators.insert(self.coordinator(id).await?);
+            coordinators.insert(self.group_coordinator(id).await?);
         }
-        let listing = self.groups_of(coordinators).await;
+        let listing = self.list_groups_on(coordinators).await;
         if let Some((_, error)) = listing.failures.into_iter().next() {
             return Err(error);
         }
@@ -108,22 +109,22 @@ impl Client {
     /// Returns the subscriptions of the groups that have members and consume records.
     pub(crate) async fn subscriptions(&self) -> Result<Subscriptions, ClientError> {
         let mut all = Subscriptions::new();
-        for broker in self.brokers() {
-            let mut groups = self.groups(broker).await?;
-            groups
-                .retain(|group| group.has_members() && matches!(group.protocol_type.as_str(), "consumer" | "streams"));
-            let mut found: Subscriptions = groups.into_iter().map(|group| (group.id, None)).collect();
-            if !found.is_empty() {
-                self.describe_subscriptions(broker, &mut found).await;
+        for broker in self.broker_ids() {
+            let mut groups = self.list_groups(broker).await?;
+            groups.retain(|group| group.has_members() && matches!(&*group.protocol_type, "consumer" | "streams"));
+            let mut on_broker: Subscriptions = groups.into_iter().map(|group| (group.id, None)).collect();
+            if !on_broker.is_empty() {
+                self.fill_in_subscriptions(broker, &mut on_broker).await;
             }
-            all.append(&mut found);
+            all.append(&mut on_broker);
         }
         Ok(all)
     }
 
-    /// Each of Kafka's two group protocols has its own request, which fails for a group of the other.
-    async fn describe_subscriptions(&self, broker: i32, groups: &mut Subscriptions) {
-        let ids: Vec<_> = groups.keys().map(|id| GroupId(text(id))).collect();
+    /// Sets the topics of those `groups` that `broker` describes. Each of Kafka's two group protocols has its own
+    /// request, which fails for a group of the other. The classic protocol is tried first.
+    async fn fill_in_subscriptions(&self, broker: i32, groups: &mut Subscriptions) {
+        let ids: Vec<_> = groups.keys().map(|id| GroupId(protocol_string(id))).collect();
         let classic =
             self.ask(Recipient::Broker(broker), |_| DescribeGroupsRequest::default().with_groups(ids.clone()));
         for group in classic.await.map_or_default(|(response, _)| response.groups) {
@@ -134,7 +135,8 @@ impl Client {
                 groups.insert(group.group_id.to_string(), topics.map(|all| all.into_iter().flatten().collect()));
             }
         }
-        let ids: Vec<_> = groups.iter().filter(|group| group.1.is_none()).map(|group| GroupId(text(group.0))).collect();
+        let undescribed = groups.iter().filter(|(_, topics)| topics.is_none());
+        let ids: Vec<_> = undescribed.map(|(id, _)| GroupId(protocol_string(id))).collect();
         if ids.is_empty() {
             return;
         }
@@ -150,10 +152,10 @@ impl Client {
         }
     }
 
-    async fn groups_of(&self, brokers: impl IntoIterator<Item = i32>) -> GroupListing {
+    async fn list_groups_on(&self, brokers: impl IntoIterator<Item = i32>) -> GroupListing {
         let mut listing = GroupListing::default();
         for broker in brokers {
-            match self.groups(broker).await {
+            match self.list_groups(broker).await {
                 Ok(groups) => listing.groups.extend(groups.into_iter().map(|group| (broker, group))),
                 Err(error) => listing.failures.push((broker, error)),
             }
@@ -161,11 +163,11 @@ impl Client {
         listing
     }
 
-    /// Returns the client ids of a classic group's members, from its coordinator `id`.
+    /// Returns the client ids of a classic group's members, from its `coordinator`.
     /// It fails for a group of another protocol.
-    pub(crate) async fn members(&self, id: i32, group: &str) -> Result<Vec<String>, ClientError> {
-        let build = |_| DescribeGroupsRequest::default().with_groups(vec![GroupId(text(group))]);
-        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
+    pub(crate) async fn member_client_ids(&self, coordinator: i32, group: &str) -> Result<Vec<String>, ClientError> {
+        let build = |_| DescribeGroupsRequest::default().with_groups(vec![GroupId(protocol_string(group))]);
+        let (response, _) = self.ask(Recipient::Broker(coordinator), build).await?;
         let mut members = Vec::new();
         for described in response.groups {
             let message = described.error_message.as_deref();
@@ -176,12 +178,12 @@ impl Client {
     }
 
     /// Returns the id of the group's coordinator. The group does not have to exist.
-    pub(crate) async fn coordinator(&self, group: &str) -> Result<i32, ClientError> {
+    pub(crate) async fn group_coordinator(&self, group: &str) -> Result<i32, ClientError> {
         let build = |version| {
             if version < BATCHED_LOOKUP_VERSION {
-                FindCoordinatorRequest::default().with_key(text(group))
+                FindCoordinatorRequest::default().with_key(protocol_string(group))
             } else {
-                FindCoordinatorRequest::default().with_coordinator_keys(vec![text(group)])
+                FindCoordinatorRequest::default().with_coordinator_keys(vec![protocol_string(group)])
             }
         };
         let what = || format!("finding the coordinator of group {group}");
@@ -194,37 +196,18 @@ impl Client {
         Ok(found.map_or(response.node_id.0, |coordinator| coordinator.node_id.0))
     }
 
-    /// Returns a group's committed offsets for `partitions`, or for all partitions, from its coordinator `id`.
+    /// Returns a group's committed offsets for `partitions`, or for all partitions, from its `coordinator`.
     /// Partitions without a commit are omitted. It fails if ACLs deny a requested partition.
-    pub async fn commits(
+    pub async fn committed_offsets(
         &self,
-        id: i32,
+        coordinator: i32,
         group: &str,
         partitions: Option<&[TopicPartition]>,
-    ) -> Result<Vec<Committed>, ClientError> {
-        let build = |version: i16| {
-            let topics = partitions.map(by_topic);
-            if version < BATCHED_FETCH_VERSION {
-                let topics = topics.map(|topics| {
-                    let topic = |(name, numbers)| {
-                        OffsetFetchRequestTopic::default().with_name(topic_name(name)).with_partition_indexes(numbers)
-                    };
-                    topics.into_iter().map(topic).collect()
-                });
-                return OffsetFetchRequest::default().with_group_id(GroupId(text(group))).with_topics(topics);
-            }
-            let topics = topics.map(|topics| {
-                let topic = |(name, numbers)| {
-                    OffsetFetchRequestTopics::default().with_name(topic_name(name)).with_partition_indexes(numbers)
-                };
-                topics.into_iter().map(topic).collect()
-            });
-            let group = OffsetFetchRequestGroup::default().with_group_id(GroupId(text(group))).with_topics(topics);
-            OffsetFetchRequest::default().with_groups(vec![group])
-        };
-        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
+    ) -> Result<Vec<CommittedOffset>, ClientError> {
+        let build = |version| offset_fetch_request(group, partitions, version);
+        let (response, _) = self.ask(Recipient::Broker(coordinator), build).await?;
         let what = || format!("reading the committed offsets of group {group}");
-        let mut found = Vec::new();
+        let mut commits = Vec::new();
         let mut add = |partition: TopicPartition, code: i16, offset: i64, epoch: i32, metadata: Option<&str>| {
             // A deleted partition has no commit, and is not an error. A missing ACL is one.
             if code != KafkaError::UNKNOWN_TOPIC_OR_PARTITION.0 {
@@ -234,7 +217,7 @@ impl Client {
             if offset >= 0 {
                 let leader_epoch = (epoch >= 0).then_some(LeaderEpoch(epoch));
                 let metadata = metadata.unwrap_or_default().to_owned();
-                found.push(Committed { partition, offset: Offset(offset), leader_epoch, metadata });
+                commits.push(CommittedOffset { partition, offset: Offset(offset), leader_epoch, metadata });
             }
             Ok::<_, ClientError>(())
         };
@@ -248,9 +231,9 @@ impl Client {
             }
         }
         // From Kafka 4.0, a group that does not exist is an error. Such a group has no commits.
-        for of_group in response.groups.iter().filter(|group| group.error_code != KafkaError::GROUP_ID_NOT_FOUND.0) {
-            check_error_code(of_group.error_code, None, what)?;
-            for topic in &of_group.topics {
+        for outcome in response.groups.iter().filter(|group| group.error_code != KafkaError::GROUP_ID_NOT_FOUND.0) {
+            check_error_code(outcome.error_code, None, what)?;
+            for topic in &outcome.topics {
                 for answer in &topic.partitions {
                     let partition = TopicPartition::new(topic.name.to_string(), answer.partition_index);
                     let epoch = answer.committed_leader_epoch;
@@ -258,12 +241,17 @@ impl Client {
                 }
             }
         }
-        Ok(found)
+        Ok(commits)
     }
 
-    /// Commits offsets for a group at its coordinator `id`. The broker creates the group if it does not exist.
+    /// Commits offsets for a group at its `coordinator`. The broker creates the group if it does not exist.
     /// It refuses if the group has members.
-    pub(crate) async fn commit(&self, id: i32, group: &str, commits: &[Committed]) -> Result<(), ClientError> {
+    pub(crate) async fn commit_offsets(
+        &self,
+        coordinator: i32,
+        group: &str,
+        commits: &[CommittedOffset],
+    ) -> Result<(), ClientError> {
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for commit in commits {
             let epoch = commit.leader_epoch.map_or(-1, |epoch| epoch.0);
@@ -271,7 +259,7 @@ impl Client {
                 .with_partition_index(commit.partition.partition)
                 .with_committed_offset(commit.offset.0)
                 .with_committed_leader_epoch(epoch)
-                .with_committed_metadata(Some(text(&commit.metadata)));
+                .with_committed_metadata(Some(protocol_string(&commit.metadata)));
             topics.entry(&commit.partition.topic).or_default().push(partition);
         }
         let build = |version: i16| {
@@ -282,7 +270,7 @@ impl Client {
                 });
                 OffsetCommitRequestTopic::default().with_name(topic_name(name)).with_partitions(partitions.collect())
             });
-            OffsetCommitRequest::default().with_group_id(GroupId(text(group))).with_topics(topics.collect())
+            OffsetCommitRequest::default().with_group_id(GroupId(protocol_string(group))).with_topics(topics.collect())
         };
         let check = |response: &OffsetCommitResponse| {
             response.topics.iter().try_for_each(|topic| {
@@ -294,8 +282,26 @@ impl Client {
                 })
             })
         };
-        self.ask_with_retries(Recipient::Broker(id), RETRY_LIMIT, build, check).await.map(|_| ())
+        self.ask_with_retries(Recipient::Broker(coordinator), RETRY_LIMIT, build, check).await.map(|_| ())
     }
+}
+
+/// Builds the request for the commits of one group. `None` asks for all partitions.
+fn offset_fetch_request(group: &str, partitions: Option<&[TopicPartition]>, version: i16) -> OffsetFetchRequest {
+    let topics = partitions.map(partition_numbers_by_topic);
+    if version < BATCHED_FETCH_VERSION {
+        let topic = |(name, numbers)| {
+            OffsetFetchRequestTopic::default().with_name(topic_name(name)).with_partition_indexes(numbers)
+        };
+        let topics = topics.map(|topics| topics.into_iter().map(topic).collect());
+        return OffsetFetchRequest::default().with_group_id(GroupId(protocol_string(group))).with_topics(topics);
+    }
+    let topic = |(name, numbers)| {
+        OffsetFetchRequestTopics::default().with_name(topic_name(name)).with_partition_indexes(numbers)
+    };
+    let topics = topics.map(|topics| topics.into_iter().map(topic).collect());
+    let group = OffsetFetchRequestGroup::default().with_group_id(GroupId(protocol_string(group))).with_topics(topics);
+    OffsetFetchRequest::default().with_groups(vec![group])
 }
 
 /// Reads the topics from the metadata of a classic consumer: a version, a count, and that many strings.

@@ -10,13 +10,13 @@ use kafka_protocol::messages::{
     ListPartitionReassignmentsRequest,
 };
 
-use super::metadata::ids;
-use super::{by_topic, topic_name};
+use super::metadata::plain_broker_ids;
+use super::{partition_numbers_by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
 
-const UNCLEAN: i8 = 1;
+const UNCLEAN_ELECTION: i8 = 1;
 /// Each changed partition takes one metadata record, and the controller rejects a request that needs over 10,000.
 const PARTITIONS_PER_REQUEST: usize = 1000;
 
@@ -26,8 +26,8 @@ type Refusals = BTreeMap<TopicPartition, KafkaError>;
 impl Client {
     /// Checks whether broker `id` is in KRaft mode. Only such a broker offers `DescribeQuorum`.
     pub(crate) async fn is_kraft(&self, id: i32) -> Result<bool, ClientError> {
-        let versions = self.versions(id).await?;
-        Ok(versions.of_api::<DescribeQuorumRequest>().is_some())
+        let versions = self.api_versions(id).await?;
+        Ok(versions.broker_range::<DescribeQuorumRequest>().is_some())
     }
 
     /// Returns the brokers that each running reassignment adds, and those that it removes.
@@ -39,7 +39,10 @@ impl Client {
         let running = response.topics.iter().flat_map(|topic| {
             topic.partitions.iter().map(|reassignment| {
                 let partition = TopicPartition::new(topic.name.to_string(), reassignment.partition_index);
-                let brokers = (ids(&reassignment.adding_replicas), ids(&reassignment.removing_replicas));
+                let brokers = (
+                    plain_broker_ids(&reassignment.adding_replicas),
+                    plain_broker_ids(&reassignment.removing_replicas),
+                );
                 (partition, brokers)
             })
         });
@@ -52,9 +55,9 @@ impl Client {
         targets: &BTreeMap<TopicPartition, Option<Vec<i32>>>,
     ) -> Result<Refusals, ClientError> {
         let mut refusals = Refusals::new();
-        for some in Vec::from_iter(targets).chunks(PARTITIONS_PER_REQUEST) {
+        for chunk in Vec::from_iter(targets).chunks(PARTITIONS_PER_REQUEST) {
             let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
-            for (partition, brokers) in some {
+            for (partition, brokers) in chunk {
                 let replicas = brokers.as_ref().map(|ids| ids.iter().copied().map(BrokerId).collect());
                 let target =
                     ReassignablePartition::default().with_partition_index(partition.partition).with_replicas(replicas);
@@ -81,12 +84,14 @@ impl Client {
     /// Makes the first running replica of each partition its leader, whether or not that replica is in sync.
     pub(crate) async fn elect_unclean(&self, partitions: &[TopicPartition]) -> Result<Refusals, ClientError> {
         let mut refusals = Refusals::new();
-        for some in partitions.chunks(PARTITIONS_PER_REQUEST) {
+        for chunk in partitions.chunks(PARTITIONS_PER_REQUEST) {
             let build = |_| {
-                let topics = by_topic(some).into_iter().map(|(name, numbers)| {
+                let topics = partition_numbers_by_topic(chunk).into_iter().map(|(name, numbers)| {
                     TopicPartitions::default().with_topic(topic_name(name)).with_partitions(numbers)
                 });
-                ElectLeadersRequest::default().with_election_type(UNCLEAN).with_topic_partitions(Some(topics.collect()))
+                ElectLeadersRequest::default()
+                    .with_election_type(UNCLEAN_ELECTION)
+                    .with_topic_partitions(Some(topics.collect()))
             };
             let (response, _) = self.ask(Recipient::Controller, build).await?;
             check_error_code(response.error_code, None, || "electing leaders".to_owned())?;
@@ -101,5 +106,5 @@ impl Client {
 }
 
 fn refusal(topic: &str, partition: i32, code: i16) -> Option<(TopicPartition, KafkaError)> {
-    Some((TopicPartition::new(topic, partition), KafkaError::of(code)?))
+    Some((TopicPartition::new(topic, partition), KafkaError::from_code(code)?))
 }

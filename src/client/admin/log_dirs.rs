@@ -8,7 +8,7 @@ use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use kafka_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest};
 use kafka_protocol::protocol::StrBytes;
 
-use super::{by_topic, topic_name};
+use super::{partition_numbers_by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
@@ -19,10 +19,9 @@ pub struct LogDirReport {
     pub path: PathBuf,
     pub error: Option<KafkaError>,
     /// The size of the volume in bytes. `None` before Kafka 3.3 and for an offline dir.
-    pub total: Option<u64>,
+    pub total_bytes: Option<u64>,
     /// The free bytes that the broker can use. `None` in the same cases as `total`.
-    pub usable: Option<u64>,
-    /// The current and future replicas in the dir.
+    pub usable_bytes: Option<u64>,
     pub replicas: Vec<DirReplica>,
 }
 
@@ -40,11 +39,11 @@ pub struct DirReplica {
 impl Client {
     /// Asks broker `id` for its log dirs and all replicas in them.
     pub async fn log_dirs(&self, id: i32) -> Result<Vec<LogDirReport>, ClientError> {
-        self.log_dirs_with(id, None).await
+        self.log_dirs_with_replicas(id, None).await
     }
 
     /// Asks broker `id` for its log dirs, with the replicas of `partitions` or with all replicas.
-    pub(crate) async fn log_dirs_with(
+    pub(crate) async fn log_dirs_with_replicas(
         &self,
         id: i32,
         partitions: Option<&[TopicPartition]>,
@@ -53,12 +52,14 @@ impl Client {
             DescribableLogDirTopic::default().with_topic(topic_name(name)).with_partitions(numbers)
         };
         let build = |_| {
-            let topics = partitions.map(|partitions| by_topic(partitions).into_iter().map(topic).collect());
+            let topics =
+                partitions.map(|partitions| partition_numbers_by_topic(partitions).into_iter().map(topic).collect());
             DescribeLogDirsRequest::default().with_topics(topics)
         };
         let (response, version) = self.ask(Recipient::Broker(id), build).await?;
         check_error_code(response.error_code, None, || format!("listing the log dirs of broker {id}"))?;
-        let bytes = |count: i64| u64::try_from(count).ok();
+        // The sizes of the volume exist from version 4, and are -1 if they are unknown.
+        let volume_bytes = |count: i64| if version >= 4 { u64::try_from(count).ok() } else { None };
         let reports = response.results.into_iter().map(|dir| {
             let replicas = dir.topics.into_iter().flat_map(|topic| {
                 let name = topic.name.to_string();
@@ -71,9 +72,9 @@ impl Client {
             });
             LogDirReport {
                 path: PathBuf::from(dir.log_dir.to_string()),
-                error: KafkaError::of(dir.error_code),
-                total: if version >= 4 { bytes(dir.total_bytes) } else { None },
-                usable: if version >= 4 { bytes(dir.usable_bytes) } else { None },
+                error: KafkaError::from_code(dir.error_code),
+                total_bytes: volume_bytes(dir.total_bytes),
+                usable_bytes: volume_bytes(dir.usable_bytes),
                 replicas: replicas.collect(),
             }
         });

@@ -13,17 +13,16 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use kafka_protocol::messages::{BrokerId, ListOffsetsRequest, ListOffsetsResponse, OffsetForLeaderEpochRequest};
 
-use super::fetch::{READ_COMMITTED, READ_UNCOMMITTED};
-use super::{by_topic, topic_name};
+use super::fetch::{CONSUMER_REPLICA, READ_COMMITTED, READ_UNCOMMITTED};
+use super::{partition_numbers_by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
 /// Kafka's `DEBUGGING_REPLICA_ID`, for a client that is not a follower.
 const DEBUGGING_REPLICA: i32 = -2;
-const CONSUMER: i32 = -1;
-/// The first version with [`OffsetSpec::Newest`]. An older broker takes its timestamp for a time and returns the first record.
-const NEWEST_SINCE: i16 = 7;
+/// The first version with [`OffsetSpec::MaxTimestamp`]. An older broker would return the first record instead.
+const MAX_TIMESTAMP_MIN_VERSION: i16 = 7;
 
 /// The most requests that narrow down a search. They find a time in a week to within 40 ms.
 const MAX_BISECTIONS: usize = 24;
@@ -31,7 +30,7 @@ const MAX_BISECTIONS: usize = 24;
 /// The timestamp that stands for the last offset in tiered storage.
 const LATEST_TIERED: i64 = -5;
 /// An earlier version would take that value for a real timestamp.
-const LATEST_TIERED_SINCE: i16 = 9;
+const LATEST_TIERED_MIN_VERSION: i16 = 9;
 
 /// The offset that a `ListOffsets` request asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,29 +44,29 @@ pub enum OffsetSpec {
     /// The leader's high watermark.
     HighWatermark,
     /// The leader's first offset with a timestamp at or after this one (epoch milliseconds). The leader may find none
-    /// although there is one, so only `Client::first_since` may draw a conclusion from an empty answer.
-    Since(i64),
-    /// The leader's record with the largest timestamp, from Kafka 3.0. See [`Client::newest`].
-    Newest,
+    /// although there is one, so only `Client::search_by_time` may draw a conclusion from an empty answer.
+    FirstAtOrAfter(i64),
+    /// The leader's record with the largest timestamp, from Kafka 3.0. See [`Client::max_timestamps`].
+    MaxTimestamp,
 }
 
 impl OffsetSpec {
-    fn replica(self) -> i32 {
+    fn replica_id(self) -> i32 {
         match self {
             Self::LogEnd | Self::LocalLogStart => DEBUGGING_REPLICA,
-            Self::LogStart | Self::HighWatermark | Self::Since(_) | Self::Newest => CONSUMER,
+            Self::LogStart | Self::HighWatermark | Self::FirstAtOrAfter(_) | Self::MaxTimestamp => CONSUMER_REPLICA,
         }
     }
 
-    /// Returns the value of the request's timestamp field. Versions before 8 have no tiered storage, so their log start
-    /// is the local one.
+    /// Returns the value of the request's timestamp field, in which Kafka's negative constants select an offset.
+    /// Versions before 8 have no tiered storage, so their log start is the local one.
     fn timestamp(self, version: i16) -> i64 {
         match self {
             Self::LogEnd | Self::HighWatermark => -1,
             Self::LocalLogStart if version >= 8 => -4,
             Self::LocalLogStart | Self::LogStart => -2,
-            Self::Newest => -3,
-            Self::Since(timestamp) => timestamp.max(0),
+            Self::MaxTimestamp => -3,
+            Self::FirstAtOrAfter(timestamp) => timestamp.max(0),
         }
     }
 }
@@ -77,7 +76,7 @@ pub(crate) type OffsetResult = Result<Option<Offset>, KafkaError>;
 
 /// What a search by time has proved about the first record at or after that time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FirstSince {
+pub(crate) enum TimeSearchResult {
     At(Offset),
     /// The log has no such record.
     AllOlder,
@@ -86,9 +85,9 @@ pub(crate) enum FirstSince {
     Unknown,
 }
 
-impl FirstSince {
-    /// Returns the offset from which no record is older, at the latest. `end` is the end of the log.
-    pub(crate) fn latest(self, end: Offset) -> Option<Offset> {
+impl TimeSearchResult {
+    /// Returns the highest offset that the record can have. `end` is the end of the log.
+    pub(crate) fn upper_bound(self, end: Offset) -> Option<Offset> {
         match self {
             Self::At(offset) | Self::NoLaterThan(offset) => Some(offset),
             Self::AllOlder => Some(end),
@@ -97,20 +96,21 @@ impl FirstSince {
     }
 }
 
-/// The times between which the earliest successful search of one log lies.
+/// A binary search in one log for the earliest time for which Kafka finds a record. Times are epoch milliseconds.
 struct Bisection {
-    failed: i64,
-    latest: i64,
+    /// The latest time for which Kafka has found nothing.
+    failed_time: i64,
+    /// The latest time that is still worth trying.
+    max_time: i64,
     log_start: Offset,
 }
 
 impl Bisection {
     fn middle(&self) -> i64 {
-        self.latest - (self.latest - self.failed) / 2
+        self.max_time - (self.max_time - self.failed_time) / 2
     }
 }
 
-/// A query for the end offset of one leader epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EpochRequest {
     /// The partition, which the queried broker must lead.
@@ -124,13 +124,16 @@ pub(crate) struct EpochEnd {
     /// The leader's largest epoch at or below the requested one, or `None` if it has none.
     pub epoch: Option<LeaderEpoch>,
     /// The exclusive end offset of that epoch, or `None` if the leader does not know it.
-    pub end: Option<Offset>,
+    pub end_offset: Option<Offset>,
 }
 
 impl EpochEnd {
     /// Reads the two fields of a response, in which a negative number means none.
-    pub(super) fn of_response(epoch: i32, end_offset: i64) -> Self {
-        Self { epoch: (epoch >= 0).then_some(LeaderEpoch(epoch)), end: (end_offset >= 0).then_some(Offset(end_offset)) }
+    pub(super) fn from_response(epoch: i32, end_offset: i64) -> Self {
+        Self {
+            epoch: (epoch >= 0).then_some(LeaderEpoch(epoch)),
+            end_offset: (end_offset >= 0).then_some(Offset(end_offset)),
+        }
     }
 }
 
@@ -139,70 +142,70 @@ impl Client {
     /// fails with an error is omitted.
     ///
     /// Kafka searches only the first segment whose largest timestamp is new enough. It finds nothing if that segment is
-    /// below the log start offset, or if compaction has removed its newer records. So an empty answer counts only if the
-    /// log is empty or its largest timestamp is older. Otherwise, searches for later times bound the offset.
-    pub(crate) async fn first_since(
+    /// below the log start offset, or if compaction has removed its newer records. So an empty answer counts only if
+    /// the log is empty or its largest timestamp is older. Otherwise, searches for later times bound the offset.
+    pub(crate) async fn search_by_time(
         &self,
         id: i32,
         time: Timestamp,
         partitions: &[TopicPartition],
-    ) -> Result<BTreeMap<TopicPartition, FirstSince>, ClientError> {
+    ) -> Result<BTreeMap<TopicPartition, TimeSearchResult>, ClientError> {
         let time = Timestamp(time.0.max(0));
-        let answers = self.offsets(id, OffsetSpec::Since(time.0), partitions).await?.into_iter();
+        let answers = self.offsets(id, OffsetSpec::FirstAtOrAfter(time.0), partitions).await?.into_iter();
         let mut found: BTreeMap<_, _> = answers
             .filter_map(|(partition, answer)| {
-                Some((partition, answer.ok()?.map_or(FirstSince::Unknown, FirstSince::At)))
+                Some((partition, answer.ok()?.map_or(TimeSearchResult::Unknown, TimeSearchResult::At)))
             })
             .collect();
-        let newest = self.newest(id, &unknown_partitions(&found)).await.unwrap_or_default();
-        found.extend(
-            newest.iter().filter(|answer| *answer.1 < time).map(|answer| (answer.0.clone(), FirstSince::AllOlder)),
-        );
-        let open = unknown_partitions(&found);
-        let starts = self.offsets(id, OffsetSpec::LogStart, &open).await?;
-        let ends = self.offsets(id, OffsetSpec::HighWatermark, &open).await?;
+        let max_timestamps = self.max_timestamps(id, &unknown_partitions(&found)).await.unwrap_or_default();
+        let older_logs = max_timestamps.iter().filter(|(_, largest)| **largest < time);
+        found.extend(older_logs.map(|(partition, _)| (partition.clone(), TimeSearchResult::AllOlder)));
+        let undecided = unknown_partitions(&found);
+        let starts = self.offsets(id, OffsetSpec::LogStart, &undecided).await?;
+        let ends = self.offsets(id, OffsetSpec::HighWatermark, &undecided).await?;
         let mut searches = BTreeMap::new();
-        for partition in open {
+        for partition in undecided {
             let Some(&Ok(Some(log_start))) = starts.get(&partition) else { continue };
-            if ends.get(&partition) == Some(&Ok(Some(log_start))) {
-                found.insert(partition, FirstSince::AllOlder);
-            } else if let Some(newest) = newest.get(&partition) {
-                searches.insert(partition, Bisection { failed: time.0, latest: newest.0, log_start });
+            let is_empty_log = ends.get(&partition) == Some(&Ok(Some(log_start)));
+            if is_empty_log {
+                found.insert(partition, TimeSearchResult::AllOlder);
+            } else if let Some(largest) = max_timestamps.get(&partition) {
+                searches.insert(partition, Bisection { failed_time: time.0, max_time: largest.0, log_start });
             }
         }
         found.extend(self.bisect(id, searches).await?);
         Ok(found)
     }
 
-    /// Returns the lowest offset that a search finds in each log.
+    /// Runs all `searches` together on the leader `id`, and returns the lowest offset that each one finds.
     async fn bisect(
         &self,
         id: i32,
         mut searches: BTreeMap<TopicPartition, Bisection>,
-    ) -> Result<BTreeMap<TopicPartition, FirstSince>, ClientError> {
+    ) -> Result<BTreeMap<TopicPartition, TimeSearchResult>, ClientError> {
         let mut found = BTreeMap::new();
         for _ in 0..MAX_BISECTIONS {
-            searches.retain(|_, search| search.failed < search.latest);
+            searches.retain(|_, search| search.failed_time < search.max_time);
             if searches.is_empty() {
                 break;
             }
             let partitions: Vec<_> = searches.keys().cloned().collect();
-            let middle =
-                |partition: &TopicPartition| OffsetSpec::Since(searches.get(partition).map_or(0, Bisection::middle));
-            let answers =
-                offsets_by_partition(self.list_each(id, CONSUMER, READ_UNCOMMITTED, &partitions, middle).await?);
-            for (partition, answer) in answers {
+            let middle = |partition: &TopicPartition| {
+                OffsetSpec::FirstAtOrAfter(searches.get(partition).map_or(0, Bisection::middle))
+            };
+            let response = self.list_offsets_each(id, CONSUMER_REPLICA, READ_UNCOMMITTED, &partitions, middle).await?;
+            for (partition, answer) in offsets_by_partition(response) {
                 let Some(search) = searches.get_mut(&partition) else { continue };
                 match answer {
                     Ok(Some(offset)) if offset <= search.log_start => {
                         searches.remove(&partition);
-                        found.insert(partition, FirstSince::At(offset));
+                        found.insert(partition, TimeSearchResult::At(offset));
                     }
                     Ok(Some(offset)) => {
-                        search.latest = search.middle() - 1;
-                        found.insert(partition, FirstSince::NoLaterThan(offset));
+                        search.max_time = search.middle() - 1;
+                        found.insert(partition, TimeSearchResult::NoLaterThan(offset));
                     }
-                    Ok(None) | Err(_) => search.failed = search.middle(),
+                    Ok(None) | Err(_) => search.failed_time = search.middle(),
                 }
             }
         }
@@ -219,7 +222,7 @@ impl Client {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        self.list(id, spec, READ_UNCOMMITTED, partitions).await.map(offsets_by_partition)
+        self.list_offsets(id, spec, READ_UNCOMMITTED, partitions).await.map(offsets_by_partition)
     }
 
     /// Works like [`Self::offsets`], but leaves out each partition whose offset the broker does not report.
@@ -229,8 +232,7 @@ impl Client {
         spec: OffsetSpec,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Offset>, ClientError> {
-        let answers = self.offsets(id, spec, partitions).await?.into_iter();
-        Ok(answers.filter_map(|(partition, answer)| Some((partition, answer.ok()??))).collect())
+        self.offsets(id, spec, partitions).await.map(only_reported)
     }
 
     /// Asks the leader `id` for the offset up to which a `read_committed` consumer can read each of `partitions`.
@@ -239,21 +241,21 @@ impl Client {
         id: i32,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, OffsetResult>, ClientError> {
-        self.list(id, OffsetSpec::HighWatermark, READ_COMMITTED, partitions).await.map(offsets_by_partition)
+        self.list_offsets(id, OffsetSpec::HighWatermark, READ_COMMITTED, partitions).await.map(offsets_by_partition)
     }
 
     /// Returns the largest timestamp of each of `partitions`, from their leader `id`. Empty partitions and partitions
     /// with an error are omitted. This needs Kafka 3.0.
-    pub async fn newest(
+    pub async fn max_timestamps(
         &self,
         id: i32,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Timestamp>, ClientError> {
-        self.timestamps(id, OffsetSpec::Newest, partitions).await
+        self.record_timestamps(id, OffsetSpec::MaxTimestamp, partitions).await
     }
 
-    /// Like [`Self::newest`], for the record that `spec` finds.
-    pub(crate) async fn timestamps(
+    /// Returns the timestamp of the record that `spec` finds in each of `partitions`, if it finds one.
+    pub(crate) async fn record_timestamps(
         &self,
         id: i32,
         spec: OffsetSpec,
@@ -262,7 +264,7 @@ impl Client {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let response = self.list(id, spec, READ_UNCOMMITTED, partitions).await?;
+        let response = self.list_offsets(id, spec, READ_UNCOMMITTED, partitions).await?;
         let mut found = BTreeMap::new();
         for topic in response.topics {
             for partition in topic.partitions {
@@ -275,28 +277,28 @@ impl Client {
         Ok(found)
     }
 
-    async fn list(
+    async fn list_offsets(
         &self,
         id: i32,
         spec: OffsetSpec,
         isolation_level: i8,
         partitions: &[TopicPartition],
     ) -> Result<ListOffsetsResponse, ClientError> {
-        if spec == OffsetSpec::Newest
-            && let Some((min, max)) = self.versions(id).await?.of_api::<ListOffsetsRequest>()
-            && max < NEWEST_SINCE
+        if spec == OffsetSpec::MaxTimestamp
+            && let Some((min, max)) = self.api_versions(id).await?.broker_range::<ListOffsetsRequest>()
+            && max < MAX_TIMESTAMP_MIN_VERSION
         {
             return Err(ClientError::Unsupported {
                 address: format!("broker {id}"),
                 what: "ListOffsets for the largest timestamp",
                 theirs: format!("{min} to {max}"),
-                ours: format!("{NEWEST_SINCE} and later"),
+                ours: format!("{MAX_TIMESTAMP_MIN_VERSION} and later"),
             });
         }
-        self.list_each(id, spec.replica(), isolation_level, partitions, |_| spec).await
+        self.list_offsets_each(id, spec.replica_id(), isolation_level, partitions, |_| spec).await
     }
 
-    async fn list_each(
+    async fn list_offsets_each(
         &self,
         id: i32,
         replica: i32,
@@ -322,32 +324,31 @@ impl Client {
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Offset>, ClientError> {
         let build = |version| {
-            let supported = if version >= LATEST_TIERED_SINCE { partitions } else { &[] };
+            let supported = if version >= LATEST_TIERED_MIN_VERSION { partitions } else { &[] };
             ListOffsetsRequest::default()
-                .with_replica_id(BrokerId(CONSUMER))
+                .with_replica_id(BrokerId(CONSUMER_REPLICA))
                 .with_topics(request_topics(supported, |_| LATEST_TIERED))
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
-        let answers = offsets_by_partition(response).into_iter();
-        Ok(answers.filter_map(|(partition, answer)| Some((partition, answer.ok()??))).collect())
+        Ok(only_reported(offsets_by_partition(response)))
     }
 
     /// Asks the leader `id` for the end offsets of epochs. An error for a single partition is in the map.
     pub(crate) async fn epoch_ends(
         &self,
         id: i32,
-        questions: &[EpochRequest],
+        requests: &[EpochRequest],
     ) -> Result<BTreeMap<TopicPartition, Result<EpochEnd, KafkaError>>, ClientError> {
-        if questions.is_empty() {
+        if requests.is_empty() {
             return Ok(BTreeMap::new());
         }
         let mut topics: BTreeMap<&str, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
-        for question in questions {
+        for request in requests {
             let partition = OffsetForLeaderPartition::default()
-                .with_partition(question.partition.partition)
+                .with_partition(request.partition.partition)
                 .with_current_leader_epoch(-1)
-                .with_leader_epoch(question.epoch.0);
-            topics.entry(&question.partition.topic).or_default().push(partition);
+                .with_leader_epoch(request.epoch.0);
+            topics.entry(&request.partition.topic).or_default().push(partition);
         }
         let build = |version| {
             let topics = topics.iter().map(|(name, partitions)| {
@@ -365,20 +366,28 @@ impl Client {
         for topic in response.topics {
             for partition in topic.partitions {
                 let key = TopicPartition::new(topic.topic.to_string(), partition.partition);
-                let end = EpochEnd::of_response(partition.leader_epoch, partition.end_offset);
-                ends.insert(key, KafkaError::check(partition.error_code).map(|()| end));
+                let end = EpochEnd::from_response(partition.leader_epoch, partition.end_offset);
+                ends.insert(key, KafkaError::check_code(partition.error_code).map(|()| end));
             }
         }
         Ok(ends)
     }
 }
 
-fn unknown_partitions(found: &BTreeMap<TopicPartition, FirstSince>) -> Vec<TopicPartition> {
-    found.iter().filter(|answer| *answer.1 == FirstSince::Unknown).map(|answer| answer.0.clone()).collect()
+fn unknown_partitions(found: &BTreeMap<TopicPartition, TimeSearchResult>) -> Vec<TopicPartition> {
+    found
+        .iter()
+        .filter(|(_, first)| **first == TimeSearchResult::Unknown)
+        .map(|(partition, _)| partition.clone())
+        .collect()
+}
+
+fn only_reported(answers: BTreeMap<TopicPartition, OffsetResult>) -> BTreeMap<TopicPartition, Offset> {
+    answers.into_iter().filter_map(|(partition, answer)| Some((partition, answer.ok()??))).collect()
 }
 
 fn request_topics(partitions: &[TopicPartition], timestamp: impl Fn(&TopicPartition) -> i64) -> Vec<ListOffsetsTopic> {
-    let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
+    let topics = partition_numbers_by_topic(partitions).into_iter().map(|(name, numbers)| {
         let partitions = numbers.into_iter().map(|number| {
             let timestamp = timestamp(&TopicPartition::new(name, number));
             ListOffsetsPartition::default().with_partition_index(number).with_timestamp(timestamp)
@@ -394,7 +403,7 @@ fn offsets_by_partition(response: ListOffsetsResponse) -> BTreeMap<TopicPartitio
         for partition in topic.partitions {
             let key = TopicPartition::new(topic.name.to_string(), partition.partition_index);
             let offset = (partition.offset >= 0).then_some(Offset(partition.offset));
-            offsets.insert(key, KafkaError::check(partition.error_code).map(|()| offset));
+            offsets.insert(key, KafkaError::check_code(partition.error_code).map(|()| offset));
         }
     }
     offsets

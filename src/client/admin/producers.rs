@@ -10,9 +10,8 @@ use kafka_protocol::messages::{
     self, DescribeAclsRequest, DescribeProducersRequest, DescribeProducersResponse, DescribeTransactionsRequest,
     ListTransactionsRequest, TransactionalId, WriteTxnMarkersRequest,
 };
-use kafka_protocol::protocol::StrBytes;
 
-use super::{by_topic, topic_name};
+use super::{partition_numbers_by_topic, protocol_string, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
@@ -24,22 +23,22 @@ const TRANSACTIONAL_ID: i8 = 5;
 const ANY: i8 = 1;
 const PREFIXED: i8 = 4;
 const ALLOW: i8 = 3;
+/// The transaction result in an abort marker.
+const ABORT: bool = false;
 /// A transactional id, or the end of one, that no ACL names.
 const PROBE_ID: &str = "krescue.describe-permission-probe";
 
-/// An ACL on a topic or a topic prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "Kafka reports two independent properties")]
 pub(crate) struct TopicAcl {
     /// The topic name or prefix. `*` matches all topics.
     pub topic: String,
-    pub prefixed: bool,
+    pub is_prefix: bool,
     /// The principal that the ACL applies to, such as `User:alice`.
     pub principal: String,
     /// Kafka's name of the operation, such as `WRITE`.
     pub operation: &'static str,
-    /// `true` for an ALLOW rule, `false` for a DENY rule.
-    pub allows: bool,
+    pub is_allow_rule: bool,
 }
 
 /// An idempotent or transactional producer in a leader's producer state.
@@ -69,7 +68,7 @@ pub(crate) struct CoordinatedProducer {
     /// The partitions to which the coordinator will still write a marker.
     pub(crate) partitions: BTreeSet<TopicPartition>,
     /// While the coordinator writes those markers, the time at which the transaction's timeout ends.
-    pub(crate) markers_due: Option<Timestamp>,
+    pub(crate) markers_deadline: Option<Timestamp>,
     pub(crate) is_aborting: bool,
     /// The producer's epoch and the start of its last transaction, if that was committed.
     pub(crate) last_commit: Option<(ProducerEpoch, Timestamp)>,
@@ -81,8 +80,8 @@ type OpenByPartition = BTreeMap<TopicPartition, Result<Vec<ProducerTransaction>,
 impl Client {
     /// Returns the topic ACLs, or `None` if the cluster has no authorizer.
     pub(crate) async fn topic_acls(&self) -> Result<Option<Vec<TopicAcl>>, ClientError> {
-        let (response, _) = self.ask(Recipient::Any, |_| acls_of(TOPIC)).await?;
-        if KafkaError::of(response.error_code) == Some(KafkaError::SECURITY_DISABLED) {
+        let (response, _) = self.ask(Recipient::Any, |_| describe_acls_request(TOPIC)).await?;
+        if KafkaError::from_code(response.error_code) == Some(KafkaError::SECURITY_DISABLED) {
             return Ok(None);
         }
         let message = response.error_message.as_deref();
@@ -91,10 +90,10 @@ impl Client {
         for resource in response.resources {
             rules.extend(resource.acls.iter().map(|acl| TopicAcl {
                 topic: resource.resource_name.to_string(),
-                prefixed: resource.pattern_type == PREFIXED,
+                is_prefix: resource.pattern_type == PREFIXED,
                 principal: acl.principal.to_string(),
                 operation: operation_name(acl.operation),
-                allows: acl.permission_type == ALLOW,
+                is_allow_rule: acl.permission_type == ALLOW,
             }));
         }
         Ok(Some(rules))
@@ -102,11 +101,11 @@ impl Client {
 
     /// Returns why the brokers' lists of consumer groups may be incomplete, or `None` if they are complete.
     ///
-    /// `ListGroups` silently leaves out groups unless the client has Describe on the cluster. `DescribeAcls` needs the same
-    /// permission and reports a refusal.
-    pub(crate) async fn groups_may_be_hidden(&self) -> Option<String> {
-        let answer = self.ask(Recipient::Any, |_| acls_of(CLUSTER)).await;
-        let cause = match answer.map(|(response, _)| KafkaError::of(response.error_code)) {
+    /// `ListGroups` silently leaves out groups unless the client has Describe on the cluster. `DescribeAcls` needs the
+    /// same permission and reports a refusal.
+    pub(crate) async fn why_groups_may_be_hidden(&self) -> Option<String> {
+        let answer = self.ask(Recipient::Any, |_| describe_acls_request(CLUSTER)).await;
+        let cause = match answer.map(|(response, _)| KafkaError::from_code(response.error_code)) {
             Ok(None | Some(KafkaError::SECURITY_DISABLED)) => return None,
             Ok(Some(KafkaError::CLUSTER_AUTHORIZATION_FAILED)) => {
                 "this client has no Describe permission on the cluster".to_owned()
@@ -121,44 +120,38 @@ impl Client {
     ///
     /// Ids that match the same ACLs get the same answer. So one id for each ACL, and one that matches none, cover all.
     pub(crate) async fn transactions_may_be_hidden(&self) -> Result<bool, ClientError> {
-        let (acls, _) = self.ask(Recipient::Any, |_| acls_of(TRANSACTIONAL_ID)).await?;
-        if let Some(error) = KafkaError::of(acls.error_code) {
+        let (acls, _) = self.ask(Recipient::Any, |_| describe_acls_request(TRANSACTIONAL_ID)).await?;
+        if let Some(error) = KafkaError::from_code(acls.error_code) {
             return Ok(error != KafkaError::SECURITY_DISABLED);
         }
-        let build = |_| {
-            let named = acls.resources.iter().map(|resource| match resource.pattern_type {
-                PREFIXED => format!("{}{PROBE_ID}", resource.resource_name),
-                _ => resource.resource_name.to_string(),
-            });
-            let ids = named.chain([PROBE_ID.to_owned()]);
-            let ids = ids.map(|id| TransactionalId(StrBytes::from_string(id)));
-            DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
-        };
-        let (described, _) = self.ask(Recipient::Any, build).await?;
+        let matching_ids = acls.resources.iter().map(|resource| match resource.pattern_type {
+            PREFIXED => format!("{}{PROBE_ID}", resource.resource_name),
+            _ => resource.resource_name.to_string(),
+        });
+        let ids: Vec<String> = matching_ids.chain([PROBE_ID.to_owned()]).collect();
+        let (described, _) = self.ask(Recipient::Any, |_| describe_transactions_request(&ids)).await?;
         let denied = KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-        Ok((described.transaction_states.iter()).any(|state| state.error_code == denied.0))
+        Ok(described.transaction_states.iter().any(|state| state.error_code == denied.0))
     }
 
-    /// Returns the error with which `broker` declines to coordinate one of the transactional `ids`, which need not exist.
+    /// Returns the error with which `broker` declines to coordinate one of the transactional `ids`, which need not
+    /// exist.
     pub(crate) async fn coordinator_error(
         &self,
         broker: i32,
         ids: &[String],
     ) -> Result<Option<KafkaError>, ClientError> {
-        const ABOUT_THE_ID: [KafkaError; 2] =
+        const ERRORS_ABOUT_AN_ID: [KafkaError; 2] =
             [KafkaError::TRANSACTIONAL_ID_NOT_FOUND, KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED];
-        let build = |_| {
-            let ids = ids.iter().map(|id| TransactionalId(StrBytes::from_string(id.clone())));
-            DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
-        };
-        let (described, _) = self.ask(Recipient::Broker(broker), build).await?;
-        let mut errors = (described.transaction_states.iter()).filter_map(|state| KafkaError::of(state.error_code));
-        Ok(errors.find(|error| !ABOUT_THE_ID.contains(error)))
+        let (described, _) = self.ask(Recipient::Broker(broker), |_| describe_transactions_request(ids)).await?;
+        let mut errors =
+            described.transaction_states.iter().filter_map(|state| KafkaError::from_code(state.error_code));
+        Ok(errors.find(|error| !ERRORS_ABOUT_AN_ID.contains(error)))
     }
 
     /// Returns the active producers of `partitions` from their leader `id`. Partitions with an error are omitted.
     /// This needs Kafka 2.8.
-    pub(crate) async fn producers(
+    pub(crate) async fn active_producers(
         &self,
         id: i32,
         partitions: &[TopicPartition],
@@ -181,14 +174,13 @@ impl Client {
         Ok(found)
     }
 
-    /// Returns the producer state of broker `id`'s replicas of `partitions`.
     async fn describe_producers(
         &self,
         id: i32,
         partitions: &[TopicPartition],
     ) -> Result<DescribeProducersResponse, ClientError> {
         let build = |_| {
-            let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
+            let topics = partition_numbers_by_topic(partitions).into_iter().map(|(name, numbers)| {
                 TopicRequest::default().with_name(topic_name(name)).with_partition_indexes(numbers)
             });
             DescribeProducersRequest::default().with_topics(topics.collect())
@@ -218,7 +210,7 @@ impl Client {
                         last_timestamp: Timestamp(state.last_timestamp),
                     })
                 });
-                let result = KafkaError::check(answer.error_code).map(|()| open.collect());
+                let result = KafkaError::check_code(answer.error_code).map(|()| open.collect());
                 let key = TopicPartition::new(topic.name.to_string(), answer.partition_index);
                 found.insert(key, result);
             }
@@ -226,7 +218,8 @@ impl Client {
         Ok(found)
     }
 
-    /// Returns the highest epoch of each producer that has ended a transaction in broker `id`'s replicas of `partitions`.
+    /// Returns the highest epoch of each producer that has ended a transaction in broker `id`'s replicas of
+    /// `partitions`.
     pub(crate) async fn transactional_epochs(
         &self,
         id: i32,
@@ -235,6 +228,7 @@ impl Client {
         let mut epochs = BTreeMap::new();
         let topics = self.describe_producers(id, partitions).await?.topics;
         let states = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|answer| &answer.active_producers);
+        // A producer has a coordinator epoch only after its first marker.
         for state in states.filter(|state| state.coordinator_epoch >= 0) {
             let epoch = epochs.entry(ProducerId(state.producer_id.0)).or_insert(0);
             *epoch = state.producer_epoch.max(*epoch);
@@ -271,7 +265,7 @@ impl Client {
             });
             let due = Timestamp(state.transaction_start_time_ms.saturating_add(state.transaction_timeout_ms.into()));
             let producer = CoordinatedProducer {
-                markers_due: state.transaction_state.starts_with("Prepare").then_some(due),
+                markers_deadline: state.transaction_state.starts_with("Prepare").then_some(due),
                 is_aborting: state.transaction_state.as_str() == "PrepareAbort",
                 transactional_id: state.transactional_id.to_string(),
                 epoch: ProducerEpoch(state.producer_epoch),
@@ -284,7 +278,8 @@ impl Client {
         Ok(found)
     }
 
-    /// Makes the leader `id` write an abort marker for `transaction`. This needs `ALTER` or `CLUSTER_ACTION` on the cluster.
+    /// Makes the leader `id` write an abort marker for `transaction`. This needs `ALTER` or `CLUSTER_ACTION` on the
+    /// cluster.
     pub(crate) async fn abort_transaction(
         &self,
         id: i32,
@@ -300,7 +295,7 @@ impl Client {
                 .with_producer_epoch(transaction.producer_epoch.0)
                 // No real coordinator has an epoch below 0, so this fences none.
                 .with_coordinator_epoch(transaction.coordinator_epoch.max(0))
-                .with_transaction_result(false)
+                .with_transaction_result(ABORT)
                 .with_topics(vec![topic]);
             WriteTxnMarkersRequest::default().with_markers(vec![marker])
         };
@@ -314,7 +309,12 @@ impl Client {
     }
 }
 
-fn acls_of(resource_type: i8) -> DescribeAclsRequest {
+fn describe_transactions_request(ids: &[String]) -> DescribeTransactionsRequest {
+    let ids = ids.iter().map(|id| TransactionalId(protocol_string(id)));
+    DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
+}
+
+fn describe_acls_request(resource_type: i8) -> DescribeAclsRequest {
     DescribeAclsRequest::default()
         .with_resource_type_filter(resource_type)
         // The default of these three is the empty name, which matches no ACL.

@@ -12,6 +12,7 @@ use kafka_protocol::messages::{BrokerId, DescribeQuorumRequest, FetchRequest, Fe
 use kafka_protocol::protocol::StrBytes;
 use serde::{Deserialize, Serialize};
 
+use super::fetch::CONSUMER_REPLICA;
 use super::topic_name;
 use crate::client::address::Address;
 use crate::client::cluster::{Client, Recipient, check_error_code};
@@ -24,17 +25,15 @@ use crate::terms::{LeaderEpoch, Offset, Timestamp, limits};
 
 /// A voter that has not fetched for this many milliseconds counts as down. `controller.quorum.fetch.timeout.ms`
 /// defaults to 2 s.
-const SILENT_MS: u64 = 10_000;
+const MAX_FETCH_AGE_MS: u64 = 10_000;
 
 const METADATA_TOPIC_ID: &str = "00000000-0000-0000-0000-000000000001";
 const BYTES_PER_REQUEST: i32 = 4 << 20;
 
-/// The quorum of the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quorum {
     /// The node id of the active controller.
     pub leader: i32,
-    /// The leader epoch of the metadata log.
     pub epoch: i32,
     /// The exclusive end of the committed metadata records.
     pub high_watermark: Offset,
@@ -43,7 +42,6 @@ pub struct Quorum {
     pub observers: Vec<QuorumReplica>,
 }
 
-/// A replica of the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuorumReplica {
     pub id: i32,
@@ -58,13 +56,13 @@ pub struct QuorumReplica {
 impl Quorum {
     /// Returns the voters that fetched recently by the active controller's clock, or `None` if fetch times are not
     /// reported.
-    pub(crate) fn current_voters(&self) -> Option<Vec<i32>> {
+    pub(crate) fn live_voters(&self) -> Option<Vec<i32>> {
         self.leader_time()?;
         let current = self.voters.iter().filter(|voter| self.is_recent(voter.last_fetch));
         Some(current.map(|voter| voter.id).collect())
     }
 
-    /// The active controller reports its present time as its own last fetch.
+    /// Returns the active controller's present time, which it reports as its own last fetch.
     fn leader_time(&self) -> Option<Timestamp> {
         self.voters.iter().find(|voter| voter.id == self.leader)?.last_fetch
     }
@@ -74,15 +72,15 @@ impl Quorum {
         Some(u64::try_from(self.leader_time()?.0.saturating_sub(at.0)).unwrap_or(0))
     }
 
-    /// Checks whether a replica that last did something at this time still counts as doing it.
+    /// Checks whether a replica's `last_fetch` or `last_caught_up` is at most [`MAX_FETCH_AGE_MS`] old.
     pub(crate) fn is_recent(&self, at: Option<Timestamp>) -> bool {
-        at.and_then(|at| self.age_ms(at)).is_some_and(|age| age <= SILENT_MS)
+        at.and_then(|at| self.age_ms(at)).is_some_and(|age| age <= MAX_FETCH_AGE_MS)
     }
 
     /// Returns how many of the current voters may fail before no controller can be elected.
-    pub(crate) fn may_fail(&self) -> Option<usize> {
+    pub(crate) fn tolerated_failures(&self) -> Option<usize> {
         let majority = self.voters.len() / 2 + 1;
-        Some(self.current_voters()?.len().saturating_sub(majority))
+        Some(self.live_voters()?.len().saturating_sub(majority))
     }
 }
 
@@ -129,60 +127,65 @@ impl Client {
     /// Returns the newest snapshot and the committed log of the controller at `address`, as file names and bytes.
     ///
     /// The controller must be the leader of `quorum`. It refuses a `cluster_id` that is not its own.
-    pub(crate) async fn metadata_log(
+    pub(crate) async fn fetch_metadata_log(
         &self,
         address: &Address,
         cluster_id: &str,
         quorum: &Quorum,
     ) -> Result<Vec<(String, Vec<u8>)>, ClientError> {
-        let mut leader = Leader {
-            connection: self.open(address).await?,
+        let mut leader = ActiveController {
+            connection: self.open_connection(address).await?,
             address,
             cluster_id: StrBytes::from_string(cluster_id.to_owned()),
             epoch: quorum.epoch,
         };
         let mut files = Vec::new();
         let mut log = Vec::new();
-        let mut start = 0;
+        let mut log_start = 0;
         let mut offset = 0;
         let mut epoch = 0;
         while offset < quorum.high_watermark.0 {
-            let before = offset;
+            let offset_before_fetch = offset;
             let answer = leader.fetch(offset, epoch).await?;
             if answer.snapshot_id.end_offset > offset {
-                (offset, epoch) = (answer.snapshot_id.end_offset, answer.snapshot_id.epoch);
+                // The controller no longer has the log at this offset. Start over from its snapshot.
+                offset = answer.snapshot_id.end_offset;
+                epoch = answer.snapshot_id.epoch;
                 let name = metadata_snapshot_name(Offset(offset), LeaderEpoch(epoch));
-                (files, log, start) = (vec![(name, leader.snapshot(offset, epoch).await?)], Vec::new(), offset);
+                files = vec![(name, leader.fetch_snapshot(offset, epoch).await?)];
+                log = Vec::new();
+                log_start = offset;
             }
             let records = answer.records.unwrap_or_default();
             let mut rest: &[u8] = &records;
             // The leader sends its whole log, also the records that no majority has yet.
             while offset < quorum.high_watermark.0
-                && let Ok((batch, after)) = UncheckedBatch::split_first(rest)
+                && let Ok((batch, remainder)) = UncheckedBatch::split_first(rest)
             {
-                (offset, epoch) = (batch.header().next_offset().0, batch.header().partition_leader_epoch.0);
-                log.extend(rest.get(..rest.len() - after.len()).unwrap_or_default());
-                rest = after;
+                offset = batch.header().next_offset().0;
+                epoch = batch.header().partition_leader_epoch.0;
+                log.extend(rest.get(..rest.len() - remainder.len()).unwrap_or_default());
+                rest = remainder;
             }
             leader.check_size("Fetch", &log)?;
-            if offset <= before {
+            if offset <= offset_before_fetch {
                 return Err(leader.malformed("Fetch", "the log does not reach its high watermark"));
             }
         }
-        files.push((segment_file_name(Offset(start), FileKind::Log), log));
+        files.push((segment_file_name(Offset(log_start), FileKind::Log), log));
         Ok(files)
     }
 }
 
 /// A connection to the active controller, which leads the metadata log.
-struct Leader<'a> {
+struct ActiveController<'a> {
     connection: Connection,
     address: &'a Address,
     cluster_id: StrBytes,
     epoch: i32,
 }
 
-impl Leader<'_> {
+impl ActiveController<'_> {
     fn malformed(&self, what: &'static str, cause: &str) -> ClientError {
         ClientError::Malformed { address: self.address.to_string(), what, cause: cause.to_owned() }
     }
@@ -195,7 +198,7 @@ impl Leader<'_> {
         Ok(())
     }
 
-    fn check(&self, code: i16) -> Result<(), ClientError> {
+    fn check_code(&self, code: i16) -> Result<(), ClientError> {
         check_error_code(code, None, || format!("reading the metadata log from {}", self.address))
     }
 
@@ -210,18 +213,18 @@ impl Leader<'_> {
             .with_partitions(vec![partition]);
         let request = FetchRequest::default()
             .with_cluster_id(Some(self.cluster_id.clone()))
-            .with_replica_id(BrokerId(-1))
+            .with_replica_id(BrokerId(CONSUMER_REPLICA))
             .with_max_bytes(BYTES_PER_REQUEST)
             .with_topics(vec![topic]);
         let response = self.connection.send(&request, METADATA_FETCH_VERSION).await?;
-        self.check(response.error_code)?;
+        self.check_code(response.error_code)?;
         let answer = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
         let answer = answer.ok_or_else(|| self.malformed("Fetch", "it contains no partition"))?;
-        self.check(answer.error_code)?;
+        self.check_code(answer.error_code)?;
         Ok(answer)
     }
 
-    async fn snapshot(&mut self, end_offset: i64, epoch: i32) -> Result<Vec<u8>, ClientError> {
+    async fn fetch_snapshot(&mut self, end_offset: i64, epoch: i32) -> Result<Vec<u8>, ClientError> {
         let mut bytes: Vec<u8> = Vec::new();
         let position = |bytes: &[u8]| i64::try_from(bytes.len()).unwrap_or(i64::MAX);
         loop {
@@ -232,14 +235,14 @@ impl Leader<'_> {
             let topic = TopicSnapshot::default().with_name(topic_name(METADATA_TOPIC)).with_partitions(vec![partition]);
             let request = FetchSnapshotRequest::default()
                 .with_cluster_id(Some(self.cluster_id.clone()))
-                .with_replica_id(BrokerId(-1))
+                .with_replica_id(BrokerId(CONSUMER_REPLICA))
                 .with_max_bytes(BYTES_PER_REQUEST)
                 .with_topics(vec![topic]);
             let response = self.connection.send(&request, 0).await?;
-            self.check(response.error_code)?;
+            self.check_code(response.error_code)?;
             let answer = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
             let answer = answer.ok_or_else(|| self.malformed("FetchSnapshot", "it contains no partition"))?;
-            self.check(answer.error_code)?;
+            self.check_code(answer.error_code)?;
             bytes.extend_from_slice(&answer.unaligned_records);
             if position(&bytes) >= answer.size {
                 return Ok(bytes);
@@ -276,11 +279,11 @@ mod tests {
     fn a_voter_that_does_not_fetch_counts_as_failed() {
         let now = 100_000;
         let all = quorum(&[Some(now), Some(now - 400), Some(now - 9_000)]);
-        assert_eq!(all.current_voters(), Some(vec![1, 2, 3]));
-        assert_eq!(all.may_fail(), Some(1));
+        assert_eq!(all.live_voters(), Some(vec![1, 2, 3]));
+        assert_eq!(all.tolerated_failures(), Some(1));
         let one_gone = quorum(&[Some(now), Some(now - 400), Some(now - 90_000)]);
-        assert_eq!(one_gone.current_voters(), Some(vec![1, 2]));
-        assert_eq!(one_gone.may_fail(), Some(0));
-        assert_eq!(quorum(&[None, None, None]).may_fail(), None);
+        assert_eq!(one_gone.live_voters(), Some(vec![1, 2]));
+        assert_eq!(one_gone.tolerated_failures(), Some(0));
+        assert_eq!(quorum(&[None, None, None]).tolerated_failures(), None);
     }
 }

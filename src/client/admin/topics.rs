@@ -7,16 +7,15 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::terms::TopicPartition;
 
-pub(super) fn text(text: &str) -> StrBytes {
+pub(super) fn protocol_string(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
 
 pub(super) fn topic_name(name: &str) -> TopicName {
-    TopicName(text(name))
+    TopicName(protocol_string(name))
 }
 
-/// Returns the partition numbers of each topic.
-pub(super) fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>> {
+pub(super) fn partition_numbers_by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for partition in partitions {
         topics.entry(&partition.topic).or_default().push(partition.partition);

@@ -30,8 +30,7 @@ pub(super) struct Element<'a> {
 }
 
 impl<'a> Element<'a> {
-    /// Returns the element at the start of `bytes`.
-    pub(super) fn first_in(bytes: &'a [u8]) -> Option<Self> {
+    pub(super) fn parse_first(bytes: &'a [u8]) -> Option<Self> {
         Self::read(&mut Cursor::new(bytes), 0)
     }
 
@@ -51,7 +50,7 @@ impl<'a> Element<'a> {
             }
             0x81..=0x84 => {
                 let digits = cursor.bytes(usize::from(length - 0x80)).ok()?;
-                cursor.bytes(usize::try_from(number(digits)?).ok()?).ok()?
+                cursor.bytes(usize::try_from(big_endian_number(digits)?).ok()?).ok()?
             }
             _ => return None,
         };
@@ -81,6 +80,7 @@ impl<'a> Element<'a> {
         if self.tag != OBJECT_ID || *self.content.last()? >= 0x80 {
             return None;
         }
+        // Each arc is in base 128, with the high bit set on all digits but the last. The first holds two: 40 * X + Y.
         let mut arcs = Vec::new();
         for digits in self.content.split_inclusive(|byte| *byte < 0x80) {
             let arc =
@@ -103,8 +103,8 @@ impl<'a> Element<'a> {
 
     /// Like [`Self::integer`], for a field that has a tag of its own.
     pub(super) fn implicit_integer(self) -> Option<u32> {
-        let is_natural = *self.content.first()? < 0x80;
-        if is_natural { number(self.content) } else { None }
+        let is_non_negative = *self.content.first()? < 0x80;
+        if is_non_negative { big_endian_number(self.content) } else { None }
     }
 
     /// Returns the bytes of an octet string, which BER allows to be written in pieces.
@@ -125,7 +125,7 @@ impl<'a> Element<'a> {
     }
 }
 
-fn number(digits: &[u8]) -> Option<u32> {
+fn big_endian_number(digits: &[u8]) -> Option<u32> {
     digits.iter().try_fold(0_u32, |number, digit| Some(number.checked_mul(256)? + u32::from(*digit)))
 }
 
@@ -147,25 +147,25 @@ mod tests {
     fn an_encoded_element_is_read_back() {
         for len in [0, 127, 128, 255, 256, 70_000] {
             let encoded = encode(OCTET_STRING, &vec![7; len]);
-            let element = Element::first_in(&encoded).unwrap();
+            let element = Element::parse_first(&encoded).unwrap();
             assert_eq!(element.content.len(), len);
             assert_eq!(element.encoded, encoded);
-            assert!(Element::first_in(&encoded[..encoded.len() - 1]).is_none());
+            assert!(Element::parse_first(&encoded[..encoded.len() - 1]).is_none());
         }
     }
 
     #[test]
     fn an_element_without_a_length_ends_at_two_zeros() {
         let bytes = [0x30, 0x80, 0x24, 0x80, 4, 1, 9, 4, 2, 0, 0, 0, 0, 2, 1, 3, 0, 0];
-        let [pieces, number] = Element::first_in(&bytes).unwrap().fields().unwrap();
+        let [pieces, number] = Element::parse_first(&bytes).unwrap().fields().unwrap();
         assert_eq!(pieces.octets().unwrap(), [9, 0, 0]);
         assert_eq!(number.integer(), Some(3));
-        assert!(Element::first_in(&[0x30, 0x80].repeat(100_000)).is_none());
+        assert!(Element::parse_first(&[0x30, 0x80].repeat(100_000)).is_none());
     }
 
     #[test]
     fn an_object_identifier_is_dotted() {
-        let oid = |bytes: &[u8]| Element::first_in(bytes).unwrap().oid();
+        let oid = |bytes: &[u8]| Element::parse_first(bytes).unwrap().oid();
         let rsa = [6, 6, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d];
         assert_eq!(oid(&rsa).unwrap(), "1.2.840.113549");
         assert_eq!(oid(&[6, 2, 0x2a, 0x86]), None);

@@ -15,23 +15,24 @@ use jiff::tz::Offset;
 use super::asn1::Element;
 use super::extensions::Extensions;
 
+const VERSION_TAG: u8 = 0xa0;
+const EXTENSIONS_TAG: u8 = 0xa3;
 const COMMON_NAME: &str = "2.5.4.3";
 const EMAIL_ADDRESS: &str = "1.2.840.113549.1.9.1";
 
 #[derive(Debug)]
 pub(in crate::client) struct Certificate<'a> {
     pub(in crate::client) is_version_3: bool,
-    pub(in crate::client) issuer: Name,
-    pub(in crate::client) subject: Name,
+    pub(in crate::client) issuer: DistinguishedName,
+    pub(in crate::client) subject: DistinguishedName,
     pub(in crate::client) not_before: Timestamp,
     pub(in crate::client) not_after: Timestamp,
     /// The encoded `SubjectPublicKeyInfo`.
     pub(in crate::client) key_info: &'a [u8],
     /// The content of the key's algorithm identifier.
     pub(in crate::client) key_algorithm: &'a [u8],
-    pub(in crate::client) key: &'a [u8],
-    /// The bytes that the issuer signed.
-    pub(in crate::client) signed: &'a [u8],
+    pub(in crate::client) public_key: &'a [u8],
+    pub(in crate::client) signed_bytes: &'a [u8],
     /// The content of the signature's algorithm identifier.
     pub(in crate::client) signature_algorithm: &'a [u8],
     pub(in crate::client) signature: &'a [u8],
@@ -42,15 +43,15 @@ pub(in crate::client) struct Certificate<'a> {
 ///
 /// As in Java, comparison ignores case, repeated spaces and the string type.
 #[derive(Debug, Clone)]
-pub(in crate::client) struct Name(Vec<Vec<(String, String)>>);
+pub(in crate::client) struct DistinguishedName(Vec<Vec<(String, String)>>);
 
 impl<'a> Certificate<'a> {
     /// Parses a DER certificate. Returns `None` if it is malformed.
     pub(in crate::client) fn parse(bytes: &'a [u8]) -> Option<Self> {
-        let [signed, signature_algorithm, signature] = Element::first_in(bytes)?.fields()?;
+        let [signed, signature_algorithm, signature] = Element::parse_first(bytes)?.fields()?;
         let fields = signed.items()?;
         let (version, fields) = match fields.split_first()? {
-            (version, rest) if version.tag == 0xa0 => (Element::first_in(version.content)?.integer()?, rest),
+            (version, rest) if version.tag == VERSION_TAG => (Element::parse_first(version.content)?.integer()?, rest),
             _ => (0, fields.as_slice()),
         };
         let [_, algorithm, issuer, validity, subject, key_info, rest @ ..] = fields else {
@@ -61,20 +62,21 @@ impl<'a> Certificate<'a> {
         }
         let [not_before, not_after] = validity.fields()?;
         let [key_algorithm, key] = key_info.fields()?;
-        let extensions = match rest.iter().find(|field| field.tag == 0xa3) {
-            Some(list) => Extensions::of(Element::first_in(list.content)?)?,
+        let extensions = match rest.iter().find(|field| field.tag == EXTENSIONS_TAG) {
+            Some(list) => Extensions::parse(Element::parse_first(list.content)?)?,
             None => Extensions::default(),
         };
         Some(Self {
+            // The field counts from 0.
             is_version_3: version == 2,
-            issuer: Name::parse(issuer.encoded)?,
-            subject: Name::parse(subject.encoded)?,
-            not_before: time(not_before)?,
-            not_after: time(not_after)?,
+            issuer: DistinguishedName::parse(issuer.encoded)?,
+            subject: DistinguishedName::parse(subject.encoded)?,
+            not_before: parse_time(not_before)?,
+            not_after: parse_time(not_after)?,
             key_info: key_info.encoded,
             key_algorithm: key_algorithm.content,
-            key: key.bits()?,
-            signed: signed.encoded,
+            public_key: key.bits()?,
+            signed_bytes: signed.encoded,
             signature_algorithm: signature_algorithm.content,
             signature: signature.bits()?,
             extensions,
@@ -87,14 +89,14 @@ impl<'a> Certificate<'a> {
     }
 }
 
-impl Name {
+impl DistinguishedName {
     /// Parses a DER name. Returns `None` if it is malformed.
     pub(in crate::client) fn parse(bytes: &[u8]) -> Option<Self> {
         let attribute = |pair: Element<'_>| {
             let [id, value] = pair.fields()?;
-            Some((id.oid()?, text(&value)))
+            Some((id.oid()?, decode_string(&value)))
         };
-        let sets = Element::first_in(bytes)?.items()?.into_iter();
+        let sets = Element::parse_first(bytes)?.items()?.into_iter();
         let parts = sets.map(|set| set.items()?.into_iter().map(attribute).collect());
         parts.collect::<Option<_>>().map(Self)
     }
@@ -113,28 +115,28 @@ impl Name {
     }
 
     fn values(&self, id: &'static str) -> impl Iterator<Item = &str> {
-        let found = self.0.iter().flatten().filter(move |(own, _)| own == id);
+        let found = self.0.iter().flatten().filter(move |(attribute_id, _)| attribute_id == id);
         found.map(|(_, value)| value.as_str())
     }
 
     /// Returns whether this name is `base` or below it.
     pub(in crate::client) fn starts_with(&self, base: &Self) -> bool {
-        let normal = |part: &[(String, String)]| -> BTreeSet<_> {
+        let normalize = |part: &[(String, String)]| -> BTreeSet<_> {
             let words = |value: &str| value.split_whitespace().collect::<Vec<_>>().join(" ");
             part.iter().map(|(id, value)| (id.clone(), words(value).to_lowercase())).collect()
         };
         let mut pairs = self.0.iter().zip(&base.0);
-        self.0.len() >= base.0.len() && pairs.all(|(one, two)| normal(one) == normal(two))
+        self.0.len() >= base.0.len() && pairs.all(|(part, base_part)| normalize(part) == normalize(base_part))
     }
 }
 
-impl PartialEq for Name {
+impl PartialEq for DistinguishedName {
     fn eq(&self, other: &Self) -> bool {
         self.0.len() == other.0.len() && self.starts_with(other)
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for DistinguishedName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, (id, value)) in self.0.iter().flatten().rev().enumerate() {
             let label = match id.as_str() {
@@ -152,7 +154,7 @@ impl fmt::Display for Name {
     }
 }
 
-pub(super) fn text(string: &Element<'_>) -> String {
+pub(super) fn decode_string(string: &Element<'_>) -> String {
     const TELETEX_STRING: u8 = 0x14;
     const UNIVERSAL_STRING: u8 = 0x1c;
     const BMP_STRING: u8 = 0x1e;
@@ -170,7 +172,7 @@ pub(super) fn text(string: &Element<'_>) -> String {
 }
 
 /// Parses `YYMMDDhhmmssZ`, whose years are 1950 to 2049, or `YYYYMMDDhhmmssZ`.
-fn time(element: Element<'_>) -> Option<Timestamp> {
+fn parse_time(element: Element<'_>) -> Option<Timestamp> {
     let digits = std::str::from_utf8(element.content).ok()?;
     let century = match digits.len() {
         13 if digits < "50" => "20",
@@ -191,7 +193,7 @@ mod tests {
         let wrap = |tag: u8, content: &[u8]| [&[tag, u8::try_from(content.len()).unwrap()], content].concat();
         let name = |tag: u8, value: &[u8]| {
             let pair = [wrap(0x06, &[0x55, 0x04, 0x0a]), wrap(tag, value)].concat();
-            Name::parse(&wrap(0x30, &wrap(0x31, &wrap(0x30, &pair)))).unwrap()
+            DistinguishedName::parse(&wrap(0x30, &wrap(0x31, &wrap(0x30, &pair)))).unwrap()
         };
         let utf_8 = name(0x0c, "M\u{fc}".as_bytes());
         assert_eq!(name(0x14, b"M\xfc"), utf_8);

@@ -5,7 +5,18 @@ use std::fmt;
 use std::net::IpAddr;
 
 use super::asn1::{BOOLEAN, Element, INTEGER};
-use super::certificate::{Name, text};
+use super::certificate::{DistinguishedName, decode_string};
+
+const KEY_USAGE: &str = "2.5.29.15";
+const SUBJECT_ALT_NAME: &str = "2.5.29.17";
+const BASIC_CONSTRAINTS: &str = "2.5.29.19";
+const NAME_CONSTRAINTS: &str = "2.5.29.30";
+const CERTIFICATE_POLICIES: &str = "2.5.29.32";
+const POLICY_MAPPINGS: &str = "2.5.29.33";
+const POLICY_CONSTRAINTS: &str = "2.5.29.36";
+const EXTENDED_KEY_USAGE: &str = "2.5.29.37";
+const INHIBIT_ANY_POLICY: &str = "2.5.29.54";
+const NETSCAPE_CERT_TYPE: &str = "2.16.840.1.113730.1.1";
 
 /// The policy that stands for all others.
 pub(in crate::client) const ANY_POLICY: &str = "2.5.29.32.0";
@@ -21,25 +32,25 @@ const NETSCAPE_SERVER: u8 = 0x40;
 const EMAIL: u8 = 0x81;
 const DNS: u8 = 0x82;
 const DIRECTORY: u8 = 0xa4;
+const URI: u8 = 0x86;
 const ADDRESS: u8 = 0x87;
 
 #[derive(Debug, Default)]
 pub(in crate::client) struct Extensions {
-    /// The subject alternative names.
-    pub(in crate::client) names: Vec<GeneralName>,
+    pub(in crate::client) alternative_names: Vec<GeneralName>,
     /// For a certificate authority, the number of authorities that may follow it in a chain.
-    pub(in crate::client) authority: Option<u32>,
+    pub(in crate::client) authority_path_limit: Option<u32>,
     /// The first byte of the key usage, if the certificate has one.
     key_usage: Option<u8>,
     /// The extended key usages, if the certificate limits them.
     purposes: Option<Vec<String>>,
     netscape_type: Option<u8>,
     /// The name constraints of an authority. They bind even if they are not marked critical.
-    pub(in crate::client) permitted: Vec<GeneralName>,
-    pub(in crate::client) excluded: Vec<GeneralName>,
+    pub(in crate::client) permitted_names: Vec<GeneralName>,
+    pub(in crate::client) excluded_names: Vec<GeneralName>,
     pub(in crate::client) policies: Policies,
     /// The id of a critical extension that is unknown, or of a policy extension that is malformed.
-    pub(in crate::client) unevaluated: Option<String>,
+    pub(in crate::client) unchecked_extension_id: Option<String>,
 }
 
 /// The four policy extensions. Each count is the number of certificates that may follow before its rule applies.
@@ -60,7 +71,7 @@ pub(in crate::client) struct Policies {
 pub(in crate::client) enum GeneralName {
     Email(String),
     Dns(String),
-    Directory(Name),
+    Directory(DistinguishedName),
     /// An IP address of 4 or 16 bytes. In a constraint, its mask follows.
     Address(Vec<u8>),
     /// A name that krescue cannot compare, with the tag of its form.
@@ -69,63 +80,64 @@ pub(in crate::client) enum GeneralName {
 
 impl Extensions {
     /// Parses the list of extensions. Returns `None` if it is malformed or has one twice.
-    pub(super) fn of(list: Element<'_>) -> Option<Self> {
-        let mut this = Self::default();
-        let mut seen = BTreeSet::new();
+    pub(super) fn parse(list: Element<'_>) -> Option<Self> {
+        let mut extensions = Self::default();
+        let mut seen_ids = BTreeSet::new();
         for extension in list.items()? {
             let fields = extension.items()?;
             let id = fields.first()?.oid()?;
             let is_critical = fields.iter().any(is_true);
-            let value = Element::first_in(fields.last()?.content);
-            let first_bits = || Some(*value?.bits()?.first().unwrap_or(&0));
-            if !seen.insert(id.clone()) {
+            let value = Element::parse_first(fields.last()?.content);
+            let first_flag_byte = || Some(*value?.bits()?.first().unwrap_or(&0));
+            if !seen_ids.insert(id.clone()) {
                 return None;
             }
             let mut is_evaluated = true;
             match id.as_str() {
-                "2.5.29.15" => this.key_usage = Some(first_bits()?),
-                "2.5.29.17" => this.names = value?.items()?.iter().map(GeneralName::of).collect(),
-                "2.5.29.19" => {
+                KEY_USAGE => extensions.key_usage = Some(first_flag_byte()?),
+                SUBJECT_ALT_NAME => {
+                    extensions.alternative_names = value?.items()?.iter().map(GeneralName::parse).collect();
+                }
+                BASIC_CONSTRAINTS => {
                     let constraints = value?.items()?;
                     let limit = constraints.iter().find(|field| field.tag == INTEGER);
                     let limit = limit.map_or(Some(u32::MAX), |field| field.integer())?;
-                    this.authority = constraints.iter().any(is_true).then_some(limit);
+                    extensions.authority_path_limit = constraints.iter().any(is_true).then_some(limit);
                 }
-                "2.5.29.30" => this.read_name_constraints(value?)?,
-                "2.5.29.37" => {
+                NAME_CONSTRAINTS => extensions.read_name_constraints(value?)?,
+                EXTENDED_KEY_USAGE => {
                     let purposes = value?.items()?.into_iter().map(Element::oid);
-                    this.purposes = Some(purposes.collect::<Option<_>>()?);
+                    extensions.purposes = Some(purposes.collect::<Option<_>>()?);
                 }
-                "2.5.29.32" => {
-                    let read = this.policies.read_ids(value, is_critical);
-                    is_evaluated = read.is_some() || !is_critical;
+                CERTIFICATE_POLICIES => {
+                    is_evaluated = extensions.policies.read_ids(value, is_critical).is_some() || !is_critical;
                 }
-                "2.5.29.33" => is_evaluated = this.policies.read_mappings(value).is_some(),
-                "2.5.29.36" => is_evaluated = this.policies.read_constraints(value).is_some(),
-                "2.5.29.54" => {
-                    this.policies.inhibit_any = value.and_then(Element::integer);
-                    is_evaluated = this.policies.inhibit_any.is_some();
+                POLICY_MAPPINGS => is_evaluated = extensions.policies.read_mappings(value).is_some(),
+                POLICY_CONSTRAINTS => is_evaluated = extensions.policies.read_constraints(value).is_some(),
+                INHIBIT_ANY_POLICY => {
+                    extensions.policies.inhibit_any = value.and_then(Element::integer);
+                    is_evaluated = extensions.policies.inhibit_any.is_some();
                 }
-                "2.16.840.1.113730.1.1" if !is_critical => this.netscape_type = first_bits(),
+                NETSCAPE_CERT_TYPE if !is_critical => extensions.netscape_type = first_flag_byte(),
                 _ => is_evaluated = !is_critical,
             }
             if !is_evaluated {
-                this.unevaluated = Some(id);
+                extensions.unchecked_extension_id = Some(id);
             }
         }
-        Some(this)
+        Some(extensions)
     }
 
     fn read_name_constraints(&mut self, value: Element<'_>) -> Option<()> {
         for list in value.items()? {
             let bases = match list.tag {
-                0xa0 => &mut self.permitted,
-                0xa1 => &mut self.excluded,
+                0xa0 => &mut self.permitted_names,
+                0xa1 => &mut self.excluded_names,
                 _ => return None,
             };
             for subtree in list.items()? {
                 bases.push(match subtree.items()?.as_slice() {
-                    [base] => GeneralName::of(base),
+                    [base] => GeneralName::parse(base),
                     // RFC 5280 forbids the other fields, which limit the depth of a name.
                     fields => GeneralName::Other(fields.first()?.tag),
                 });
@@ -150,8 +162,7 @@ impl Extensions {
         self.purposes.as_ref().is_none_or(|purposes| purposes.iter().any(is_server))
     }
 
-    /// Returns whether the Netscape certificate type permits a TLS server.
-    pub(in crate::client) fn has_server_type(&self) -> bool {
+    pub(in crate::client) fn netscape_type_permits_server(&self) -> bool {
         permits(self.netscape_type, NETSCAPE_SERVER)
     }
 }
@@ -191,11 +202,11 @@ impl Policies {
 }
 
 impl GeneralName {
-    fn of(name: &Element<'_>) -> Self {
+    fn parse(name: &Element<'_>) -> Self {
         match name.tag {
-            EMAIL => Self::Email(text(name)),
-            DNS => Self::Dns(text(name)),
-            DIRECTORY => Name::parse(name.content).map_or(Self::Other(DIRECTORY), Self::Directory),
+            EMAIL => Self::Email(decode_string(name)),
+            DNS => Self::Dns(decode_string(name)),
+            DIRECTORY => DistinguishedName::parse(name.content).map_or(Self::Other(DIRECTORY), Self::Directory),
             ADDRESS => Self::Address(name.content.to_vec()),
             tag => Self::Other(tag),
         }
@@ -223,7 +234,7 @@ impl fmt::Display for GeneralName {
                 Some(address) => write!(f, "the IP address {address}"),
                 None => f.write_str("a malformed IP address"),
             },
-            Self::Other(0x86) => f.write_str("a URI"),
+            Self::Other(URI) => f.write_str("a URI"),
             Self::Other(_) => f.write_str("an alternative name of a rare form"),
         }
     }

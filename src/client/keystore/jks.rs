@@ -11,52 +11,54 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN, digest};
 
 use super::StoreError::{self, Damaged};
 use super::asn1::Element;
-use super::pbe::utf16;
-use super::{KeyEntry, ProtectedKey, Store};
+use super::pbe::utf16_bytes;
+use super::{KeyEntry, KeyStore, ProtectedKey};
 use crate::format::Cursor;
 
 pub(super) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
-/// The text that the format mixes into its checksum.
-const PHRASE: &[u8] = b"Mighty Aphrodite";
+const KEY_ENTRY: u32 = 1;
+const CERTIFICATE_ENTRY: u32 = 2;
+const CHECKSUM_PHRASE: &[u8] = b"Mighty Aphrodite";
 
 fn sha1(parts: &[&[u8]]) -> Vec<u8> {
     digest(&SHA1_FOR_LEGACY_USE_ONLY, &parts.concat()).as_ref().to_vec()
 }
 
 /// Reads a store. As in Java, its integrity is checked only if there is a password.
-pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Store, StoreError> {
+pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<KeyStore, StoreError> {
     let mut cursor = Cursor::new(bytes);
-    let store = entries(&mut cursor).ok_or(Damaged)?;
-    let covered = bytes.get(..cursor.position()).ok_or(Damaged)?;
+    let store = read_entries(&mut cursor).ok_or(Damaged)?;
+    let checksummed = bytes.get(..cursor.position()).ok_or(Damaged)?;
     let checksum = cursor.bytes(SHA1_OUTPUT_LEN).map_err(|_| Damaged)?;
-    if password.is_some_and(|password| sha1(&[&utf16(password), PHRASE, covered]) != checksum) {
-        return Err(StoreError::Password);
+    if password.is_some_and(|password| sha1(&[&utf16_bytes(password), CHECKSUM_PHRASE, checksummed]) != checksum) {
+        return Err(StoreError::WrongPassword);
     }
     Ok(store)
 }
 
-fn entries(cursor: &mut Cursor<'_>) -> Option<Store> {
+fn read_entries(cursor: &mut Cursor<'_>) -> Option<KeyStore> {
     cursor.bytes(MAGIC.len()).ok()?;
     let version = cursor.u32().ok().filter(|version| matches!(version, 1 | 2))?;
     let certificate = |cursor: &mut Cursor<'_>| {
         if version == 2 {
             skip_text(cursor)?;
         }
-        sized(cursor)
+        read_sized_bytes(cursor)
     };
-    let mut store = Store::default();
+    let mut store = KeyStore::default();
     for _ in 0..cursor.u32().ok()? {
         let kind = cursor.u32().ok()?;
+        // Skip the alias and the date.
         skip_text(cursor)?;
         cursor.i64().ok()?;
         match kind {
-            1 => {
-                let key = ProtectedKey::Jks(sized(cursor)?);
+            KEY_ENTRY => {
+                let key = ProtectedKey::Jks(read_sized_bytes(cursor)?);
                 let chain = (0..cursor.u32().ok()?).map(|_| certificate(cursor));
                 let chain = chain.collect::<Option<_>>()?;
                 store.keys.push(KeyEntry { key, chain });
             }
-            2 => store.trusted.push(certificate(cursor)?),
+            CERTIFICATE_ENTRY => store.trusted.push(certificate(cursor)?),
             _ => return None,
         }
     }
@@ -68,17 +70,17 @@ fn skip_text(cursor: &mut Cursor<'_>) -> Option<()> {
     cursor.bytes(usize::from(len)).ok().map(drop)
 }
 
-fn sized(cursor: &mut Cursor<'_>) -> Option<Vec<u8>> {
+fn read_sized_bytes(cursor: &mut Cursor<'_>) -> Option<Vec<u8>> {
     let len = usize::try_from(cursor.u32().ok()?).ok()?;
     cursor.bytes(len).ok().map(<[u8]>::to_vec)
 }
 
-/// Decrypts the key of an entry.
+/// Decrypts the key of an entry. Each block of the XOR stream is the SHA-1 of the password and the block before it.
 pub(super) fn decrypt_key(protected: &[u8], password: Option<&str>) -> Result<Vec<u8>, StoreError> {
-    let [_, data] = Element::first_in(protected).and_then(Element::fields).ok_or(Damaged)?;
+    let [_, data] = Element::parse_first(protected).and_then(Element::fields).ok_or(Damaged)?;
     let (salt, rest) = data.content.split_at_checked(SHA1_OUTPUT_LEN).ok_or(Damaged)?;
     let (encrypted, check) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or(Damaged)?;
-    let password = utf16(password.unwrap_or_default());
+    let password = utf16_bytes(password.unwrap_or_default());
     let mut block = salt.to_vec();
     let mut key = Vec::new();
     for chunk in encrypted.chunks(SHA1_OUTPUT_LEN) {
@@ -86,7 +88,7 @@ pub(super) fn decrypt_key(protected: &[u8], password: Option<&str>) -> Result<Ve
         key.extend(chunk.iter().zip(&block).map(|(byte, mask)| byte ^ mask));
     }
     if sha1(&[&password, &key]) != check {
-        return Err(StoreError::KeyPassword);
+        return Err(StoreError::WrongKeyPassword);
     }
     Ok(key)
 }

@@ -18,29 +18,27 @@ use self::asn1::{BIT_STRING, Element, INTEGER, OCTET_STRING, SEQUENCE, encode};
 
 const JCEKS_MAGIC: [u8; 4] = [0xce; 4];
 const EC_KEY: &str = "1.2.840.10045.2.1";
+/// The tag of the optional public key in a SEC1 private key.
+const PUBLIC_KEY_TAG: u8 = 0xa1;
 
-/// The reason why a store or one of its keys cannot be opened.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum StoreError {
-    /// The file is not JKS, PKCS12 or PEM.
     UnknownFormat,
     Damaged,
     /// The store's password is wrong or missing. A changed byte has the same effect.
-    Password,
-    /// The password of a key is wrong or missing.
-    KeyPassword,
+    WrongPassword,
+    WrongKeyPassword,
     /// The store uses the named feature, which krescue lacks.
     Unsupported(String),
 }
 
 /// The entries of a store. Certificates are DER.
 #[derive(Default)]
-pub(super) struct Store {
+pub(super) struct KeyStore {
     trusted: Vec<Vec<u8>>,
     pub(super) keys: Vec<KeyEntry>,
 }
 
-/// A private key with its certificate chain.
 pub(super) struct KeyEntry {
     key: ProtectedKey,
     pub(super) chain: Vec<Vec<u8>>,
@@ -55,12 +53,12 @@ enum ProtectedKey {
     OpenSsl,
 }
 
-impl Store {
-    /// Reads a store of any format.
+impl KeyStore {
     pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Self, StoreError> {
         match bytes {
             _ if bytes.starts_with(&jks::MAGIC) => jks::read(bytes, password),
             _ if bytes.starts_with(&JCEKS_MAGIC) => Err(StoreError::Unsupported("the JCEKS format".to_owned())),
+            // A PKCS12 file is one long ASN.1 sequence.
             [SEQUENCE, 0x80..=0x84, ..] => pkcs12::read(bytes, password),
             _ if Self::is_pem(bytes) => pem::read(&String::from_utf8_lossy(bytes)),
             _ => Err(StoreError::UnknownFormat),
@@ -72,7 +70,7 @@ impl Store {
     }
 
     /// Returns the certificates that a trust store vouches for. As in Java, they include those of its own keys.
-    pub(super) fn into_trusted(self) -> Vec<Vec<u8>> {
+    pub(super) fn into_trusted_certificates(self) -> Vec<Vec<u8>> {
         let own = self.keys.into_iter().filter_map(|entry| entry.chain.into_iter().next());
         self.trusted.into_iter().chain(own).collect()
     }
@@ -97,20 +95,20 @@ impl KeyEntry {
     ///
     /// Java leaves the public key out, and `ring` requires it.
     fn with_public_point(&self, pkcs8: &[u8]) -> Option<Vec<u8>> {
-        let [_, algorithm, key] = Element::first_in(pkcs8)?.fields()?;
+        let [_, algorithm, key] = Element::parse_first(pkcs8)?.fields()?;
         let [id] = algorithm.fields()?;
-        let fields = Element::first_in(key.content)?.items()?;
-        if id.oid()? != EC_KEY || fields.iter().any(|field| field.tag == 0xa1) {
+        let fields = Element::parse_first(key.content)?.items()?;
+        if id.oid()? != EC_KEY || fields.iter().any(|field| field.tag == PUBLIC_KEY_TAG) {
             return None;
         }
-        let point = certificate::Certificate::parse(self.chain.first()?)?.key;
+        let point = certificate::Certificate::parse(self.chain.first()?)?.public_key;
         // Java 8 drops leading zeros. A point is one byte and two coordinates, each as long as the secret.
         let secret = fields.get(1)?.content;
         let zeros = vec![0; (point.len() / 2).saturating_sub(secret.len())];
         let parts = [
             encode(INTEGER, &[1]),
             encode(OCTET_STRING, &[&zeros[..], secret].concat()),
-            encode(0xa1, &encode(BIT_STRING, &[&[0][..], point].concat())),
+            encode(PUBLIC_KEY_TAG, &encode(BIT_STRING, &[&[0][..], point].concat())),
         ];
         Some(encode(SEQUENCE, &parts.concat()))
     }

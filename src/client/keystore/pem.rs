@@ -5,12 +5,12 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 
 use super::StoreError::{self, Damaged};
 use super::asn1::Element;
-use super::{KeyEntry, ProtectedKey, Store};
+use super::{KeyEntry, KeyStore, ProtectedKey};
 
 pub(super) const BEGIN: &str = "-----BEGIN";
 
 /// Reads all certificates, and the first key with these certificates as its chain.
-pub(super) fn read(text: &str) -> Result<Store, StoreError> {
+pub(super) fn read(text: &str) -> Result<KeyStore, StoreError> {
     let mut trusted = Vec::new();
     let mut key = None;
     for section in text.split(BEGIN).skip(1) {
@@ -30,7 +30,7 @@ pub(super) fn read(text: &str) -> Result<Store, StoreError> {
         key.get_or_insert(found);
     }
     let keys = key.map(|key| KeyEntry { key, chain: trusted.clone() });
-    Ok(Store { keys: keys.into_iter().collect(), trusted })
+    Ok(KeyStore { keys: keys.into_iter().collect(), trusted })
 }
 
 /// Checks for a key in one of OpenSSL's formats from before PKCS8. Kafka cannot read them.
@@ -50,5 +50,5 @@ fn labels(text: &str) -> impl Iterator<Item = String> {
 fn decode(body: &str) -> Result<Vec<u8>, StoreError> {
     let digits: String = body.split_whitespace().collect();
     let bytes = STANDARD_NO_PAD.decode(digits.trim_end_matches('=')).map_err(|_| Damaged)?;
-    Ok(Element::first_in(&bytes).ok_or(Damaged)?.encoded.to_vec())
+    Ok(Element::parse_first(&bytes).ok_or(Damaged)?.encoded.to_vec())
 }

@@ -13,8 +13,8 @@ use ring::hmac;
 use super::StoreError::{self, Damaged};
 use super::asn1::Element;
 use super::certificate::Certificate;
-use super::pbe::{self, DerivationPurpose, identified};
-use super::{KeyEntry, ProtectedKey, Store};
+use super::pbe::{self, DerivationPurpose, split_oid_and_value};
+use super::{KeyEntry, KeyStore, ProtectedKey};
 
 const DATA: &str = "1.2.840.113549.1.7.1";
 const ENCRYPTED_DATA: &str = "1.2.840.113549.1.7.6";
@@ -24,7 +24,6 @@ const CERTIFICATE_BAG: &str = "1.2.840.113549.1.12.10.1.3";
 const LOCAL_KEY_ID: &str = "1.2.840.113549.1.9.21";
 /// The attribute by which Java marks a trusted certificate.
 const TRUSTED: &str = "2.16.840.1.113894.746875.1.1";
-/// The longest certificate chain that is assembled for a key.
 const MAX_CHAIN: usize = 16;
 
 /// The bags of a store. The first value of each pair is the id that links a key to its certificate.
@@ -36,8 +35,8 @@ struct Bags {
 }
 
 /// Reads a store. As in Java, its integrity is checked only if there is a password.
-pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Store, StoreError> {
-    let fields = list(bytes)?;
+pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<KeyStore, StoreError> {
+    let fields = parse_sequence(bytes)?;
     let [version, content, mac @ ..] = fields.as_slice() else {
         return Err(Damaged);
     };
@@ -49,20 +48,20 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Store, StoreE
         check_integrity(*mac, &safes, password)?;
     }
     let mut bags = Bags::default();
-    for safe in list(&safes)? {
-        for bag in list(&open_safe(safe, password)?)? {
+    for safe in parse_sequence(&safes)? {
+        for bag in parse_sequence(&open_safe(safe, password)?)? {
             bags.add(bag).ok_or(Damaged)?;
         }
     }
     Ok(bags.into_store())
 }
 
-fn list(bytes: &[u8]) -> Result<Vec<Element<'_>>, StoreError> {
-    Element::first_in(bytes).and_then(Element::items).ok_or(Damaged)
+fn parse_sequence(bytes: &[u8]) -> Result<Vec<Element<'_>>, StoreError> {
+    Element::parse_first(bytes).and_then(Element::items).ok_or(Damaged)
 }
 
 fn open_safe(safe: Element<'_>, password: Option<&str>) -> Result<Vec<u8>, StoreError> {
-    let (id, tagged) = identified(safe)?;
+    let (id, tagged) = split_oid_and_value(safe)?;
     let [content] = tagged.fields().ok_or(Damaged)?;
     match id.as_str() {
         DATA => content.octets().ok_or(Damaged),
@@ -70,9 +69,9 @@ fn open_safe(safe: Element<'_>, password: Option<&str>) -> Result<Vec<u8>, Store
             let [_, encrypted] = content.fields().ok_or(Damaged)?;
             let [_, algorithm, data] = encrypted.fields().ok_or(Damaged)?;
             let data = data.octets().ok_or(Damaged)?;
-            pbe::decrypt(algorithm, &data, password.unwrap_or_default())?.ok_or(StoreError::Password)
+            pbe::decrypt(algorithm, &data, password.unwrap_or_default())?.ok_or(StoreError::WrongPassword)
         }
-        _ => Err(pbe::unsupported(&id)),
+        _ => Err(pbe::unsupported_algorithm(&id)),
     }
 }
 
@@ -82,18 +81,19 @@ fn check_integrity(mac: Element<'_>, data: &[u8], password: &str) -> Result<(), 
         return Err(Damaged);
     };
     let [algorithm, expected] = digest.fields().ok_or(Damaged)?;
-    let id = Element::first_in(algorithm.content).and_then(Element::oid);
+    let id = Element::parse_first(algorithm.content).and_then(Element::oid);
     let algorithm = match id.ok_or(Damaged)?.as_str() {
         "1.3.14.3.2.26" => hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY,
         "2.16.840.1.101.3.4.2.1" => hmac::HMAC_SHA256,
         "2.16.840.1.101.3.4.2.2" => hmac::HMAC_SHA384,
         "2.16.840.1.101.3.4.2.3" => hmac::HMAC_SHA512,
-        other => return Err(pbe::unsupported(other)),
+        other => return Err(pbe::unsupported_algorithm(other)),
     };
-    let count = count.first().copied().map_or(Ok(NonZeroU32::MIN), pbe::iterations)?;
+    let count = count.first().copied().map_or(Ok(NonZeroU32::MIN), pbe::parse_iteration_count)?;
     let hash = algorithm.digest_algorithm();
-    let key = pbe::derive(hash, password, salt.content, count, DerivationPurpose::Integrity, hash.output_len());
-    hmac::verify(&hmac::Key::new(algorithm, &key), data, expected.content).map_err(|_| StoreError::Password)
+    let key =
+        pbe::derive_pkcs12_bytes(hash, password, salt.content, count, DerivationPurpose::Integrity, hash.output_len());
+    hmac::verify(&hmac::Key::new(algorithm, &key), data, expected.content).map_err(|_| StoreError::WrongPassword)
 }
 
 impl Bags {
@@ -107,7 +107,7 @@ impl Bags {
         for attribute in attributes.first().map_or(Some(Vec::new()), |set| set.items())? {
             let [id, values] = attribute.fields()?;
             match id.oid()?.as_str() {
-                LOCAL_KEY_ID => key_id = Element::first_in(values.content)?.octets(),
+                LOCAL_KEY_ID => key_id = Element::parse_first(values.content)?.octets(),
                 TRUSTED => is_trusted = true,
                 _ => {}
             }
@@ -119,7 +119,7 @@ impl Bags {
             ENCRYPTED_KEY_BAG => self.keys.push((key_id, ProtectedKey::Pkcs8(encoded))),
             CERTIFICATE_BAG => {
                 let [_, tagged] = value.fields()?;
-                let certificate = Element::first_in(tagged.content)?.octets()?;
+                let certificate = Element::parse_first(tagged.content)?.octets()?;
                 if is_trusted {
                     self.trusted.push(certificate.clone());
                 }
@@ -130,11 +130,11 @@ impl Bags {
         Some(())
     }
 
-    fn into_store(self) -> Store {
+    fn into_store(self) -> KeyStore {
         let certificates = self.certificates;
         let keys = self.keys.into_iter().filter_map(|(id, key)| {
-            let (_, first) = certificates.iter().find(|(other, _)| *other == id)?;
-            Some(KeyEntry { key, chain: chain_of(first, &certificates) })
+            let (_, leaf) = certificates.iter().find(|(other, _)| *other == id)?;
+            Some(KeyEntry { key, chain: chain_of(leaf, &certificates) })
         });
         let keys: Vec<KeyEntry> = keys.collect();
         let mut trusted = self.trusted;
@@ -142,17 +142,17 @@ impl Bags {
         if trusted.is_empty() && keys.is_empty() {
             trusted.extend(certificates.into_iter().map(|(_, bytes)| bytes));
         }
-        Store { trusted, keys }
+        KeyStore { trusted, keys }
     }
 }
 
-/// Returns `first` and the certificates of its issuers. The format does not store their order.
-fn chain_of(first: &[u8], all: &[(Option<Vec<u8>>, Vec<u8>)]) -> Vec<Vec<u8>> {
+/// Returns `leaf` and the certificates of its issuers. The format does not store their order.
+fn chain_of(leaf: &[u8], all: &[(Option<Vec<u8>>, Vec<u8>)]) -> Vec<Vec<u8>> {
     let issuer_of = |bytes: &&[u8]| {
         let child = Certificate::parse(bytes).filter(|certificate| !certificate.is_self_issued())?;
         let mut all = all.iter().map(|(_, bytes)| bytes.as_slice());
         all.find(|candidate| Certificate::parse(candidate).is_some_and(|issuer| issuer.subject == child.issuer))
     };
-    let chain = std::iter::successors(Some(first), issuer_of);
+    let chain = std::iter::successors(Some(leaf), issuer_of);
     chain.take(MAX_CHAIN).map(<[u8]>::to_vec).collect()
 }

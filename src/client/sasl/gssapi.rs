@@ -1,4 +1,5 @@
-//! A safe wrapper of MIT Kerberos' GSS-API (RFC 2744). The library is loaded on first use, so krescue starts without it.
+//! A safe wrapper of MIT Kerberos' GSS-API (RFC 2744). The library is loaded on first use, so krescue starts without
+//! it.
 #![expect(unsafe_code, reason = "calls a C library that is loaded at run time")]
 
 use std::ffi::{CString, OsStr, c_char, c_int, c_void};
@@ -17,6 +18,9 @@ const PRINCIPAL_NAME: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01";
 /// Requests mutual authentication, sequence checks and integrity.
 const FLAGS: u32 = 2 | 8 | 32;
 const INITIATE: c_int = 1;
+/// The kinds of status code that `gss_display_status` takes.
+const MAJOR_CODE: c_int = 1;
+const MINOR_CODE: c_int = 2;
 const CONTINUE_NEEDED: u32 = 1;
 const ERROR_BITS: u32 = 0xffff_0000;
 
@@ -37,13 +41,13 @@ struct Oid(u32, *const u8);
 struct Set<'a, Count, Item>(Count, &'a Item);
 
 impl<'a> Input<'a> {
-    fn of(bytes: &'a [u8]) -> Self {
+    fn new(bytes: &'a [u8]) -> Self {
         Self(bytes.len(), bytes.as_ptr(), PhantomData)
     }
 }
 
 impl Oid {
-    fn of(bytes: &'static [u8]) -> Self {
+    fn new(bytes: &'static [u8]) -> Self {
         Self(u32::try_from(bytes.len()).unwrap_or(0), bytes.as_ptr())
     }
 }
@@ -59,7 +63,8 @@ macro_rules! functions {
 
         impl Api {
             fn load() -> Result<Self, libloading::Error> {
-                // SAFETY: the library's initializers have no preconditions, and each type is the function's C signature.
+                // SAFETY: the library's initializers have no preconditions, and each type is the function's C
+                // signature.
                 unsafe {
                     let library = Library::new(LIBRARY)?;
                     Ok(Self { $($name: *library.get(concat!("gss_", stringify!($name)))?,)* library })
@@ -84,7 +89,7 @@ functions! {
     delete_sec_context(&mut Handle, *mut Output);
 }
 
-pub(super) fn not_loaded(error: &libloading::Error) -> String {
+pub(super) fn load_error_text(error: &libloading::Error) -> String {
     format!(
         "cannot load {LIBRARY} ({error}). Install the package libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (RHEL)"
     )
@@ -104,7 +109,7 @@ impl Api {
                 std::env::consts::ARCH
             ));
         }
-        API.get_or_init(Self::load).as_ref().map_err(not_loaded)
+        API.get_or_init(Self::load).as_ref().map_err(load_error_text)
     }
 
     /// Makes one call with a minor status and an output buffer. Returns both statuses and the buffer's bytes.
@@ -114,7 +119,8 @@ impl Api {
         let major = call(&mut minor, &mut output);
         let mut bytes = Vec::new();
         if !output.1.is_null() {
-            // SAFETY: only the library sets the pointer, to that many bytes of its own. They are released once, after the copy.
+            // SAFETY: only the library sets the pointer, to that many bytes of its own. They are released once, after
+            // the copy.
             unsafe {
                 bytes.extend_from_slice(std::slice::from_raw_parts(output.1, output.0));
                 (self.release_buffer)(&mut 0, &mut output);
@@ -130,22 +136,21 @@ impl Api {
             return Ok((major, bytes));
         }
         // The minor status is Kerberos' own, and more precise.
-        let (code, kind) = if minor == 0 { (major, 1) } else { (minor, 2) };
+        let (code, kind) = if minor == 0 { (major, MAJOR_CODE) } else { (minor, MINOR_CODE) };
         // SAFETY: the references are valid for the call, and null selects the default mechanism.
         let (_, _, text) =
             self.raw_call(|minor, out| unsafe { (self.display_status)(minor, code, kind, null(), &mut 0, out) });
         Err(String::from_utf8_lossy(&text).trim_end_matches('\0').to_owned())
     }
 
-    fn import(&self, name: &str, handle: &mut Handle) -> Result<(), String> {
-        let name = Input::of(name.as_bytes());
-        let kind = Oid::of(PRINCIPAL_NAME);
+    fn import_principal(&self, name: &str, handle: &mut Handle) -> Result<(), String> {
+        let name = Input::new(name.as_bytes());
+        let kind = Oid::new(PRINCIPAL_NAME);
         // SAFETY: the references are valid for the call, and the library copies the name.
         self.call(|minor, _| unsafe { (self.import_name)(minor, &name, &kind, handle) }).map(drop)
     }
 }
 
-/// The origin of the ticket-granting ticket.
 #[derive(Clone)]
 pub(super) enum TicketSource {
     /// The cache that `kinit` filled: this file, or the user's default cache.
@@ -157,16 +162,16 @@ pub(super) enum TicketSource {
 /// A keytab that could be opened.
 #[derive(Clone)]
 pub(super) struct Keytab {
-    /// The path in the settings.
-    pub(super) name: String,
+    pub(super) configured_path: String,
     /// The open file of a broker. The library would open its path with krescue's rights, and outside its container.
-    pub(super) held: Option<Arc<File>>,
+    pub(super) open_file: Option<Arc<File>>,
 }
 
 impl Keytab {
-    /// Returns the path that the library opens.
     pub(super) fn path(&self) -> String {
-        self.held.as_ref().map_or_else(|| self.name.clone(), |file| format!("/proc/self/fd/{}", file.as_raw_fd()))
+        self.open_file
+            .as_ref()
+            .map_or_else(|| self.configured_path.clone(), |file| format!("/proc/self/fd/{}", file.as_raw_fd()))
     }
 }
 
@@ -188,40 +193,42 @@ impl GssContext {
     pub(super) fn new(source: &TicketSource, principal: Option<&str>, target: &str) -> Result<Self, String> {
         let api = Api::get()?;
         let none = null_mut();
-        let mut this = Self { api, user: none, target: none, credential: none, session: none, is_established: false };
-        api.import(target, &mut this.target)?;
+        let mut gss = Self { api, user: none, target: none, credential: none, session: none, is_established: false };
+        api.import_principal(target, &mut gss.target)?;
         if let Some(principal) = principal {
-            api.import(principal, &mut this.user)?;
+            api.import_principal(principal, &mut gss.user)?;
         }
+        // The library reads only the first `count` of `pairs`: none for the default cache, the cache alone, or both.
         let (count, cache, keytab) = match source {
             TicketSource::Cache(file) => (u32::from(file.is_some()), file.clone().unwrap_or_default(), String::new()),
             TicketSource::Keytab(file) => {
-                (2, format!("MEMORY:{}:{}", principal.unwrap_or_default(), file.name), file.path())
+                (2, format!("MEMORY:{}:{}", principal.unwrap_or_default(), file.configured_path), file.path())
             }
         };
-        let text = |text: String| CString::new(text).map_err(|_| "a name contains a NUL character");
-        let cache = text(cache)?;
-        let keytab = text(format!("FILE:{keytab}"))?;
+        let c_string = |text: String| CString::new(text).map_err(|_| "a name contains a NUL character");
+        let cache = c_string(cache)?;
+        let keytab = c_string(format!("FILE:{keytab}"))?;
         let pairs = [[c"ccache".as_ptr(), cache.as_ptr()], [c"client_keytab".as_ptr(), keytab.as_ptr()]];
         let store = Set(count, &pairs);
-        let mechanism = Oid::of(KERBEROS);
+        let mechanism = Oid::new(KERBEROS);
         let store = (count > 0).then_some(&store);
         let mechanisms = Set(1, &mechanism);
-        // SAFETY: the name is live or null, each set has at least as many items as its count, and the strings outlive the call.
+        // SAFETY: the name is live or null, each set has at least as many items as its count, and the strings outlive
+        // the call.
         api.call(|minor, _| unsafe {
             (api.acquire_cred_from)(
                 minor,
-                this.user,
+                gss.user,
                 0,
                 &mechanisms,
                 INITIATE,
                 store,
-                &mut this.credential,
+                &mut gss.credential,
                 null_mut(),
                 null_mut(),
             )
         })?;
-        Ok(this)
+        Ok(gss)
     }
 
     pub(super) fn is_established(&self) -> bool {
@@ -229,11 +236,12 @@ impl GssContext {
     }
 
     /// Takes the service's token, which is empty at first, and returns the next one to send.
-    pub(super) fn step(&mut self, token: &[u8]) -> Result<Vec<u8>, String> {
+    pub(super) fn next_token(&mut self, token: &[u8]) -> Result<Vec<u8>, String> {
         let api = self.api;
-        let token = Input::of(token);
-        let mechanism = Oid::of(KERBEROS);
-        // SAFETY: the handles are live or null, the references are valid for the call, and the null pointers are optional.
+        let token = Input::new(token);
+        let mechanism = Oid::new(KERBEROS);
+        // SAFETY: the handles are live or null, the references are valid for the call, and the null pointers are
+        // optional.
         let (major, token) = api.call(|minor, out| unsafe {
             (api.init_sec_context)(
                 minor,
@@ -255,20 +263,20 @@ impl GssContext {
         Ok(token)
     }
 
-    /// Signs a message for the service.
-    pub(super) fn seal(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
+    /// Wraps a message for the service, with integrity protection but without encryption.
+    pub(super) fn sign(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
         let api = self.api;
-        let message = Input::of(message);
-        // SAFETY: as in `step`. The library rejects a null or unfinished session.
-        let sealed = api.call(|minor, out| unsafe { (api.wrap)(minor, self.session, 0, 0, &message, null_mut(), out) });
-        sealed.map(|(_, bytes)| bytes)
+        let message = Input::new(message);
+        // SAFETY: as in `next_token`. The library rejects a null or unfinished session.
+        let signed = api.call(|minor, out| unsafe { (api.wrap)(minor, self.session, 0, 0, &message, null_mut(), out) });
+        signed.map(|(_, bytes)| bytes)
     }
 
     /// Verifies a message of the service, and returns its content.
-    pub(super) fn unseal(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
+    pub(super) fn verify(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
         let api = self.api;
-        let message = Input::of(message);
-        // SAFETY: as in `seal`.
+        let message = Input::new(message);
+        // SAFETY: as in `sign`.
         let content =
             api.call(|minor, out| unsafe { (api.unwrap)(minor, self.session, &message, out, null_mut(), null_mut()) });
         content.map(|(_, bytes)| bytes)

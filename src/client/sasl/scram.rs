@@ -14,20 +14,19 @@ const MIN_ITERATIONS: u32 = 4096;
 /// A higher count is implausible and could keep this host busy for minutes.
 const MAX_ITERATIONS: u32 = 10_000_000;
 
-/// The algorithms of one hash function.
-pub(super) struct Hash {
+pub(super) struct ScramHash {
     hmac: hmac::Algorithm,
     pbkdf2: pbkdf2::Algorithm,
 }
 
-impl Hash {
+impl ScramHash {
     pub(super) const SHA256: Self = Self { hmac: hmac::HMAC_SHA256, pbkdf2: pbkdf2::PBKDF2_HMAC_SHA256 };
     pub(super) const SHA512: Self = Self { hmac: hmac::HMAC_SHA512, pbkdf2: pbkdf2::PBKDF2_HMAC_SHA512 };
 }
 
 /// The client's side of one exchange, before the server has answered.
 pub(super) struct Scram<'a> {
-    hash: Hash,
+    hash: ScramHash,
     login: &'a SaslLogin,
     nonce: String,
 }
@@ -40,23 +39,22 @@ pub(super) struct ServerProof {
 
 impl<'a> Scram<'a> {
     /// Starts an exchange. `nonce` must be fresh, printable and free of commas.
-    pub(super) fn new(hash: Hash, login: &'a SaslLogin, nonce: String) -> Self {
+    pub(super) fn new(hash: ScramHash, login: &'a SaslLogin, nonce: String) -> Self {
         Self { hash, login, nonce }
     }
 
-    /// Returns the client's first message.
-    pub(super) fn first(&self) -> String {
-        format!("n,,{}", self.bare())
+    pub(super) fn client_first_message(&self) -> String {
+        format!("n,,{}", self.client_first_bare())
     }
 
-    fn bare(&self) -> String {
+    fn client_first_bare(&self) -> String {
         let name = self.login.username.replace('=', "=3D").replace(',', "=2C");
-        let token = if self.login.token { ",tokenauth=true" } else { "" };
+        let token = if self.login.is_delegation_token { ",tokenauth=true" } else { "" };
         format!("n={name},r={}{token}", self.nonce)
     }
 
-    /// Returns the client's final message and the proof expected from the server.
-    pub(super) fn last(&self, server_first: &str) -> Result<(String, ServerProof), String> {
+    /// Answers the server's first message. Also returns the proof that the server must give in its reply.
+    pub(super) fn client_final_message(&self, server_first: &str) -> Result<(String, ServerProof), String> {
         let field = |name: &str| {
             let mut fields = server_first.split(',');
             fields.find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
@@ -84,14 +82,15 @@ impl<'a> Scram<'a> {
         let sign = |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(self.hash.hmac, key), text);
         let client_key = sign(&salted, b"Client Key");
         let stored_key = digest::digest(self.hash.hmac.digest_algorithm(), client_key.as_ref());
+        // `biws` is the header `n,,` in base64, which declines channel binding.
         let without_proof = format!("c=biws,r={nonce}");
-        let message = format!("{},{server_first},{without_proof}", self.bare());
-        let signature = sign(stored_key.as_ref(), message.as_bytes());
+        let auth_message = format!("{},{server_first},{without_proof}", self.client_first_bare());
+        let signature = sign(stored_key.as_ref(), auth_message.as_bytes());
         let pairs = client_key.as_ref().iter().zip(signature.as_ref());
         let proof: Vec<u8> = pairs.map(|(key, signature)| key ^ signature).collect();
         let server_key = sign(&salted, b"Server Key");
         let key = hmac::Key::new(self.hash.hmac, server_key.as_ref());
-        Ok((format!("{without_proof},p={}", STANDARD.encode(proof)), ServerProof { key, message }))
+        Ok((format!("{without_proof},p={}", STANDARD.encode(proof)), ServerProof { key, message: auth_message }))
     }
 }
 
@@ -112,20 +111,20 @@ impl ServerProof {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::secret::Secret;
+    use crate::client::keys::Secret;
 
     fn login() -> SaslLogin {
-        SaslLogin { username: "user".to_owned(), password: Secret::new("pencil"), token: false }
+        SaslLogin { username: "user".to_owned(), password: Secret::new("pencil"), is_delegation_token: false }
     }
 
     /// The exchange of RFC 7677, section 3.
     #[test]
     fn the_exchange_matches_the_rfc() {
         let login = login();
-        let scram = Scram::new(Hash::SHA256, &login, "rOprNGfwEbeRWgbNEkqO".to_owned());
-        assert_eq!(scram.first(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
+        let scram = Scram::new(ScramHash::SHA256, &login, "rOprNGfwEbeRWgbNEkqO".to_owned());
+        assert_eq!(scram.client_first_message(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
         let server = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
-        let (last, proof) = scram.last(server).unwrap();
+        let (last, proof) = scram.client_final_message(server).unwrap();
         assert_eq!(
             last,
             "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
@@ -138,7 +137,7 @@ mod tests {
     #[test]
     fn an_invalid_server_message_is_rejected() {
         let login = login();
-        let scram = Scram::new(Hash::SHA512, &login, "abc".to_owned());
+        let scram = Scram::new(ScramHash::SHA512, &login, "abc".to_owned());
         for server in [
             "",
             "r=abc,s=AAAA,i=4096",
@@ -148,14 +147,14 @@ mod tests {
             "r=abc1,i=4096",
             "e=unknown-user",
         ] {
-            assert!(scram.last(server).is_err(), "{server}");
+            assert!(scram.client_final_message(server).is_err(), "{server}");
         }
     }
 
     #[test]
     fn separators_in_a_name_are_escaped() {
-        let login = SaslLogin { username: "a=b,c".to_owned(), token: true, ..login() };
-        let scram = Scram::new(Hash::SHA256, &login, "n".to_owned());
-        assert_eq!(scram.first(), "n,,n=a=3Db=2Cc,r=n,tokenauth=true");
+        let login = SaslLogin { username: "a=b,c".to_owned(), is_delegation_token: true, ..login() };
+        let scram = Scram::new(ScramHash::SHA256, &login, "n".to_owned());
+        assert_eq!(scram.client_first_message(), "n,,n=a=3Db=2Cc,r=n,tokenauth=true");
     }
 }

@@ -13,12 +13,11 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, AlertDescription, CertificateError, SignatureScheme, SupportedProtocolVersion};
 
-use self::verify::Verifier;
+use self::verify::ServerVerifier;
 use super::error::ClientError;
-use super::keys::{Keys, SettingsOwner, shown};
-use super::keystore::certificate::{Certificate, Name};
-use super::keystore::{KeyEntry, Store, StoreError};
-use super::secret::Secret;
+use super::keys::{ClientSettings, Secret, SettingsOwner, safe_excerpt};
+use super::keystore::certificate::{Certificate, DistinguishedName};
+use super::keystore::{KeyEntry, KeyStore, StoreError};
 use crate::terms::shell;
 
 pub(super) use verify::{check_chain, check_dates};
@@ -26,23 +25,22 @@ pub(super) use verify::{check_chain, check_dates};
 const TRUST_STORE: &str = "ssl.truststore";
 const KEY_STORE: &str = "ssl.keystore";
 
-/// PEM text, or the file of a store.
+/// Where a key store or a trust store comes from.
 #[derive(Clone)]
-pub(super) enum Pem {
-    Text(Secret),
+pub(super) enum StoreContent {
+    InlinePem(Secret),
     /// The path of a PEM, JKS or PKCS12 file.
     File(PathBuf),
 }
 
-/// The certificates and checks of a TLS connection.
 #[derive(Clone)]
 pub(super) struct TlsConfig {
     /// The trusted certificates, or `None` to use those of the system.
-    pub(super) trust: Option<Pem>,
+    pub(super) trust_store: Option<StoreContent>,
     /// The client's certificate chain and private key, for mutual TLS.
-    pub(super) identity: Option<(Pem, Pem)>,
+    pub(super) identity: Option<(StoreContent, StoreContent)>,
     /// Whether the broker's host name must match its certificate (`ssl.endpoint.identification.algorithm=https`).
-    pub(super) check_name: bool,
+    pub(super) checks_host_name: bool,
     owner: SettingsOwner,
     trust_store_password: Option<Secret>,
     key_store_password: Option<Secret>,
@@ -59,24 +57,24 @@ pub(super) fn crypto_provider() -> rustls::crypto::CryptoProvider {
 /// Builds the rustls configuration. Returns the subject of the client's certificate too, if there is one.
 pub(super) fn rustls_config(config: &TlsConfig) -> Result<(Arc<rustls::ClientConfig>, Option<String>), ClientError> {
     let provider = Arc::new(crypto_provider());
-    let source = config.trust.as_ref().map(|content| StoreSource {
+    let source = config.trust_store.as_ref().map(|content| StoreSource {
         prefix: TRUST_STORE,
         content,
         password: config.trust_store_password.as_ref(),
         owner: &config.owner,
     });
     let trusted = match source {
-        Some(source) => source.open()?.into_trusted().into_iter().map(CertificateDer::from).collect(),
+        Some(source) => source.open()?.into_trusted_certificates().into_iter().map(CertificateDer::from).collect(),
         None => rustls_native_certs::load_native_certs().certs,
     };
     tracing::debug!(
         trusted_certificates = trusted.len(),
         client_certificate = config.identity.is_some(),
-        check_host_name = config.check_name,
+        check_host_name = config.checks_host_name,
         "configuring TLS"
     );
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = Verifier::new(trusted, algorithms, config.check_name);
+    let verifier = ServerVerifier::new(trusted, algorithms, config.checks_host_name);
     let verifier = verifier.ok_or_else(|| match source {
         Some(source) => source.invalid("has no usable certificate"),
         None => ClientError::Config {
@@ -97,14 +95,13 @@ pub(super) fn rustls_config(config: &TlsConfig) -> Result<(Arc<rustls::ClientCon
     Ok((Arc::new(builder.with_client_cert_resolver(Arc::new(identities))), subject))
 }
 
-/// Returns the rustls error inside a socket error, if there is one.
-pub(super) fn cause_of(error: &io::Error) -> Option<&rustls::Error> {
+pub(super) fn rustls_error_in(error: &io::Error) -> Option<&rustls::Error> {
     error.get_ref()?.downcast_ref()
 }
 
 /// Replaces the names of rustls's errors with a sentence, for the failures that a setting causes.
-pub(super) fn explain(error: io::Error) -> io::Error {
-    let text = match cause_of(&error) {
+pub(super) fn explain_tls_error(error: io::Error) -> io::Error {
+    let text = match rustls_error_in(&error) {
         Some(rustls::Error::InvalidCertificate(CertificateError::Other(refusal))) => refusal.to_string(),
         Some(rustls::Error::AlertReceived(
             alert @ (AlertDescription::BadCertificate
@@ -120,18 +117,18 @@ pub(super) fn explain(error: io::Error) -> io::Error {
 }
 
 impl TlsConfig {
-    pub(super) fn read(keys: Keys<'_>) -> Result<Self, ClientError> {
-        let inline = |key| keys.text(key).map(|text| Pem::Text(Secret::new(text)));
-        let file = |key| keys.text(key).map(|path| Pem::File(PathBuf::from(path)));
-        let mut trust = inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
-        let mut trust_store_password = keys.secret("ssl.truststore.password");
-        if trust.is_none() {
-            trust = file("-Djavax.net.ssl.trustStore");
-            trust_store_password = keys.secret("-Djavax.net.ssl.trustStorePassword");
+    pub(super) fn read(settings: ClientSettings<'_>) -> Result<Self, ClientError> {
+        let inline = |key| settings.text(key).map(|text| StoreContent::InlinePem(Secret::new(text)));
+        let file = |key| settings.text(key).map(|path| StoreContent::File(PathBuf::from(path)));
+        let mut trust_store = inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
+        let mut trust_store_password = settings.secret("ssl.truststore.password");
+        if trust_store.is_none() {
+            trust_store = file("-Djavax.net.ssl.trustStore");
+            trust_store_password = settings.secret("-Djavax.net.ssl.trustStorePassword");
         }
         let chain = "ssl.keystore.certificate.chain";
         let key = "ssl.keystore.key";
-        let unpaired = |missing, set| keys.invalid(missing, format!("must be set together with {set}"));
+        let unpaired = |missing, set| settings.config_error(missing, format!("must be set together with {set}"));
         let identity = match (inline(chain), inline(key)) {
             (Some(chain), Some(key)) => Some((chain, key)),
             (None, None) => file("ssl.keystore.location").map(|file| (file.clone(), file)),
@@ -139,32 +136,34 @@ impl TlsConfig {
             (None, Some(_)) => return Err(unpaired(chain, key)),
         };
         Ok(Self {
-            trust,
+            trust_store,
             identity,
-            check_name: checks_name(keys)?,
-            owner: keys.1.clone(),
+            checks_host_name: checks_host_name(settings)?,
+            owner: settings.owner.clone(),
             trust_store_password,
-            key_store_password: keys.secret("ssl.keystore.password"),
-            key_password: keys.secret("ssl.key.password"),
-            versions: versions(keys)?,
+            key_store_password: settings.secret("ssl.keystore.password"),
+            key_password: settings.secret("ssl.key.password"),
+            versions: protocol_versions(settings)?,
         })
     }
 }
 
 /// Returns whether the host name is checked. An empty value disables the check, and the default is https.
-fn checks_name(keys: Keys<'_>) -> Result<bool, ClientError> {
+fn checks_host_name(settings: ClientSettings<'_>) -> Result<bool, ClientError> {
     const KEY: &str = "ssl.endpoint.identification.algorithm";
-    match keys.0.get(KEY).map(str::trim) {
+    match settings.properties.get(KEY).map(str::trim) {
         None => Ok(true),
         Some("") => Ok(false),
         Some(name) if name.eq_ignore_ascii_case("https") => Ok(true),
-        Some(_) => Err(keys.unexpected(KEY, "https or an empty value")),
+        Some(_) => Err(settings.unexpected_value(KEY, "https or an empty value")),
     }
 }
 
-fn versions(keys: Keys<'_>) -> Result<Option<Vec<&'static SupportedProtocolVersion>>, ClientError> {
+fn protocol_versions(
+    settings: ClientSettings<'_>,
+) -> Result<Option<Vec<&'static SupportedProtocolVersion>>, ClientError> {
     const KEY: &str = "ssl.enabled.protocols";
-    let Some(list) = keys.text(KEY) else {
+    let Some(list) = settings.text(KEY) else {
         return Ok(None);
     };
     let versions = list.split(',').filter_map(|name| match name.trim() {
@@ -174,7 +173,7 @@ fn versions(keys: Keys<'_>) -> Result<Option<Vec<&'static SupportedProtocolVersi
     });
     let versions: Vec<_> = versions.collect();
     if versions.is_empty() {
-        return Err(keys.unexpected(KEY, "a list with TLSv1.2 or TLSv1.3"));
+        return Err(settings.unexpected_value(KEY, "a list with TLSv1.2 or TLSv1.3"));
     }
     Ok(Some(versions))
 }
@@ -184,26 +183,26 @@ fn versions(keys: Keys<'_>) -> Result<Option<Vec<&'static SupportedProtocolVersi
 struct StoreSource<'a> {
     /// [`TRUST_STORE`] or [`KEY_STORE`].
     prefix: &'static str,
-    content: &'a Pem,
+    content: &'a StoreContent,
     password: Option<&'a Secret>,
     owner: &'a SettingsOwner,
 }
 
 impl StoreSource<'_> {
-    fn open(self) -> Result<Store, ClientError> {
+    fn open(self) -> Result<KeyStore, ClientError> {
         let bytes = match self.content {
-            Pem::Text(text) => text.expose().as_bytes().to_vec(),
-            Pem::File(path) => (self.owner.read_file(path))
+            StoreContent::InlinePem(text) => text.expose().as_bytes().to_vec(),
+            StoreContent::File(path) => (self.owner.read_file(path))
                 .map_err(|cause| ClientError::Config { key: format!("{}.location", self.prefix), cause })?,
         };
-        Store::read(&bytes, self.password.map(Secret::expose)).map_err(|error| self.failed(&error))
+        KeyStore::read(&bytes, self.password.map(Secret::expose)).map_err(|error| self.explain_store_error(&error))
     }
 
     /// Returns the file's path, or words for inline text.
     fn name(self) -> String {
         match self.content {
-            Pem::Text(_) => "the inline PEM text".to_owned(),
-            Pem::File(path) => shown(&path.to_string_lossy()),
+            StoreContent::InlinePem(_) => "the inline PEM text".to_owned(),
+            StoreContent::File(path) => safe_excerpt(&path.to_string_lossy()),
         }
     }
 
@@ -212,21 +211,21 @@ impl StoreSource<'_> {
         ClientError::Config { key: self.prefix.to_owned(), cause: format!("{} {problem}", self.name()) }
     }
 
-    fn failed(self, error: &StoreError) -> ClientError {
+    fn explain_store_error(self, error: &StoreError) -> ClientError {
         let name = self.name();
         let file = shell::quote(&name);
         let store_password = format!("{}.password", self.prefix);
         let (key, cause) = match error {
-            StoreError::Password if self.password.is_none() => {
+            StoreError::WrongPassword if self.password.is_none() => {
                 (store_password, format!("is not set, but {name} is encrypted"))
             }
-            StoreError::Password => (
+            StoreError::WrongPassword => (
                 store_password,
                 format!(
                     "the password of {name} is wrong, or the file is damaged. Check it with: keytool -list -keystore {file}"
                 ),
             ),
-            StoreError::KeyPassword => (
+            StoreError::WrongKeyPassword => (
                 "ssl.key.password".to_owned(),
                 format!("the password of the private key in {name} is wrong or not set"),
             ),
@@ -244,7 +243,6 @@ impl StoreSource<'_> {
     }
 }
 
-/// The usable keys of a key store.
 #[derive(Debug)]
 struct Identities(Vec<Identity>);
 
@@ -253,12 +251,12 @@ struct Identity {
     key: Arc<CertifiedKey>,
     subject: String,
     /// The issuers of the certificates in its chain.
-    issuers: Vec<Name>,
+    issuers: Vec<DistinguishedName>,
 }
 
 impl Identities {
     /// Loads the keys of `key`. Inline text takes its certificates from `chain`, and so does a second file.
-    fn load(chain: &Pem, key: &Pem, config: &TlsConfig) -> Result<Self, ClientError> {
+    fn load(chain: &StoreContent, key: &StoreContent, config: &TlsConfig) -> Result<Self, ClientError> {
         let source = |content| StoreSource {
             prefix: KEY_STORE,
             content,
@@ -266,8 +264,9 @@ impl Identities {
             owner: &config.owner,
         };
         let mut entries = source(key).open()?.keys;
-        if !matches!((chain, key), (Pem::File(one), Pem::File(other)) if one == other) {
-            let certificates = source(chain).open()?.into_trusted();
+        let is_one_file = matches!((chain, key), (StoreContent::File(one), StoreContent::File(other)) if one == other);
+        if !is_one_file {
+            let certificates = source(chain).open()?.into_trusted_certificates();
             for entry in &mut entries {
                 entry.chain.clone_from(&certificates);
             }
@@ -276,7 +275,7 @@ impl Identities {
         let mut usable = Vec::new();
         let mut first_error = None;
         for entry in entries {
-            match Identity::of(entry, source(key), password) {
+            match Identity::from_entry(entry, source(key), password) {
                 Ok(identity) => usable.push(identity),
                 Err(error) => first_error = first_error.or(Some(error)),
             }
@@ -291,7 +290,7 @@ impl Identities {
         Ok(Self(usable))
     }
 
-    /// Returns the subject of the certificate. Of several, the broker's list of issuers chooses one.
+    /// Returns the subjects of all keys, joined with "or", because only the handshake chooses among them.
     fn subject(&self) -> Option<String> {
         let subjects: Vec<&str> = self.0.iter().map(|key| key.subject.as_str()).collect();
         (!subjects.is_empty()).then(|| subjects.join(" or "))
@@ -299,9 +298,9 @@ impl Identities {
 }
 
 impl Identity {
-    fn of(entry: KeyEntry, source: StoreSource<'_>, password: Option<&Secret>) -> Result<Self, ClientError> {
+    fn from_entry(entry: KeyEntry, source: StoreSource<'_>, password: Option<&Secret>) -> Result<Self, ClientError> {
         let key = entry.private_key(password.map(Secret::expose));
-        let key = PrivateKeyDer::try_from(key.map_err(|error| source.failed(&error))?).ok();
+        let key = PrivateKeyDer::try_from(key.map_err(|error| source.explain_store_error(&error))?).ok();
         let key = key.and_then(|key| any_supported_type(&key).ok()).ok_or_else(|| {
             source.invalid(
                 "has a private key that krescue cannot use. It supports RSA with 2048 to 4096 bits, EC with P-256 or P-384, \
@@ -310,15 +309,15 @@ impl Identity {
         })?;
         let chain: Option<Vec<_>> = entry.chain.iter().map(|bytes| Certificate::parse(bytes)).collect();
         let chain = chain.ok_or_else(|| source.invalid("has a certificate that cannot be read"))?;
-        let own = chain.first().ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
-        if key.public_key().is_some_and(|public| public.as_ref() != own.key_info) {
+        let certificate = chain.first().ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
+        if key.public_key().is_some_and(|public| public.as_ref() != certificate.key_info) {
             return Err(source.invalid(&format!(
                 "has a private key that does not belong to its first certificate ({})",
-                own.subject
+                certificate.subject
             )));
         }
-        let subject = own.subject.to_string();
-        let issuers = chain.into_iter().map(|certificate| certificate.issuer).collect();
+        let subject = certificate.subject.to_string();
+        let issuers = chain.into_iter().map(|link| link.issuer).collect();
         let chain = entry.chain.into_iter().map(CertificateDer::from).collect();
         Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), subject, issuers })
     }
@@ -327,8 +326,9 @@ impl Identity {
 impl ResolvesClientCert for Identities {
     /// Chooses a certificate from an issuer that the broker trusts. As in Java, no other one is sent, so a broker with
     /// `ssl.client.auth=requested` accepts the connection.
-    fn resolve(&self, hints: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        let trusted: Vec<Name> = hints.iter().filter_map(|name| Name::parse(name)).collect();
+    fn resolve(&self, issuer_hints: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        let trusted: Vec<DistinguishedName> =
+            issuer_hints.iter().filter_map(|name| DistinguishedName::parse(name)).collect();
         let found = self.0.iter().find(|identity| {
             let is_trusted = identity.issuers.iter().any(|name| trusted.contains(name));
             (is_trusted || trusted.is_empty()) && identity.key.key.choose_scheme(schemes).is_some()

@@ -38,29 +38,29 @@ const MIN_RSA_KEY_LEN: usize = 256;
 #[error("{0}")]
 struct Refusal(String);
 
-fn refused(text: String) -> Error {
+fn refusal_error(text: String) -> Error {
     CertificateError::Other(OtherError(Arc::new(Refusal(text)))).into()
 }
 
 #[derive(Debug)]
-pub(super) struct Verifier {
+pub(super) struct ServerVerifier {
     trusted: Vec<CertificateDer<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
     check_name: bool,
 }
 
-impl Verifier {
+impl ServerVerifier {
     /// Returns a verifier that trusts the readable ones of `trusted`, or `None` if there are none.
     pub(super) fn new(
         trusted: Vec<CertificateDer<'static>>,
         algorithms: WebPkiSupportedAlgorithms,
         check_name: bool,
     ) -> Option<Self> {
-        (!readable(&trusted).is_empty()).then_some(Self { trusted, algorithms, check_name })
+        (!parse_readable(&trusted).is_empty()).then_some(Self { trusted, algorithms, check_name })
     }
 }
 
-fn readable<'a>(list: &'a [CertificateDer<'_>]) -> Vec<Certificate<'a>> {
+fn parse_readable<'a>(list: &'a [CertificateDer<'_>]) -> Vec<Certificate<'a>> {
     list.iter().filter_map(|bytes| Certificate::parse(bytes)).collect()
 }
 
@@ -68,7 +68,7 @@ fn parse<'a>(bytes: &'a CertificateDer<'_>) -> Result<Certificate<'a>, Error> {
     Certificate::parse(bytes).ok_or_else(|| CertificateError::BadEncoding.into())
 }
 
-impl ServerCertVerifier for Verifier {
+impl ServerCertVerifier for ServerVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -81,15 +81,15 @@ impl ServerCertVerifier for Verifier {
         let seconds = i64::try_from(now.as_secs()).ok();
         let time = seconds.and_then(|seconds| Timestamp::from_second(seconds).ok());
         let time = time.ok_or(Error::FailedToGetCurrentTime)?;
-        check_dates(&server, time).map_err(refused)?;
+        check_dates(&server, time).map_err(refusal_error)?;
         // As in Java, a certificate that is itself in the trust store needs no chain, and may have any purpose.
         if !self.trusted.contains(end_entity) {
-            let trusted = readable(&self.trusted);
-            let sent = readable(intermediates);
-            check_chain(&server, &sent, &trusted, self.algorithms.all, time).map_err(refused)?;
+            let trusted = parse_readable(&self.trusted);
+            let sent = parse_readable(intermediates);
+            check_chain(&server, &sent, &trusted, self.algorithms.all, time).map_err(refusal_error)?;
         }
         if self.check_name {
-            check_host(&server, &server_name.to_str()).map_err(refused)?;
+            check_host(&server, &server_name.to_str()).map_err(refusal_error)?;
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -131,7 +131,7 @@ impl ServerCertVerifier for Verifier {
 fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<(), String> {
     let mut names = Vec::new();
     let mut addresses = Vec::new();
-    for name in &certificate.extensions.names {
+    for name in &certificate.extensions.alternative_names {
         match name {
             GeneralName::Dns(name) => names.push(name.clone()),
             GeneralName::Address(bytes) => addresses.extend(ip_address(bytes)),
@@ -143,7 +143,7 @@ fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<(), String> {
     }
     let is_match = match host.parse() {
         Ok(address) => addresses.contains(&address),
-        Err(_) => names.iter().any(|name| covers(name, host)),
+        Err(_) => names.iter().any(|name| matches_host(name, host)),
     };
     if is_match {
         return Ok(());
@@ -153,13 +153,12 @@ fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<(), String> {
     Err(format!("the certificate is for {names}, not for {host}"))
 }
 
-/// Returns the form in which DNS names are compared.
 fn normalize_dns_name(name: &str) -> String {
     name.trim_end_matches('.').to_ascii_lowercase()
 }
 
 /// Returns whether `pattern` covers `host`. A `*` stands for any part of the first label.
-fn covers(pattern: &str, host: &str) -> bool {
+fn matches_host(pattern: &str, host: &str) -> bool {
     let pattern = normalize_dns_name(pattern);
     let host = normalize_dns_name(host);
     let (Some((first, domain)), Some((label, host_domain))) = (pattern.split_once('.'), host.split_once('.')) else {
@@ -183,8 +182,8 @@ pub(in crate::client) fn check_chain(
     now: Timestamp,
 ) -> Result<(), String> {
     let mut search = PathSearch { sent, trusted, algorithms, now, tries: 0, first_fault: None };
-    if search.completes(&[server]) {
-        return check_server(server);
+    if search.extends_to_trusted_root(&[server]) {
+        return check_server_key_usage(server);
     }
     Err(search.first_fault.unwrap_or_else(|| {
         format!(
@@ -194,7 +193,9 @@ pub(in crate::client) fn check_chain(
     }))
 }
 
+/// A depth-first search for a path from the server's certificate to the trust store.
 struct PathSearch<'a> {
+    /// The other certificates that the server has sent.
     sent: &'a [Certificate<'a>],
     trusted: &'a [Certificate<'a>],
     algorithms: &'a [Algorithm],
@@ -204,8 +205,8 @@ struct PathSearch<'a> {
 }
 
 impl<'a> PathSearch<'a> {
-    /// Returns whether `path`, which starts with the server's certificate, is the start of a valid one.
-    fn completes(&mut self, path: &[&'a Certificate<'a>]) -> bool {
+    /// Returns whether `path`, which starts with the server's certificate, can be extended to a valid one.
+    fn extends_to_trusted_root(&mut self, path: &[&'a Certificate<'a>]) -> bool {
         if path.len() > MAX_PATH_LEN {
             return false;
         }
@@ -221,9 +222,9 @@ impl<'a> PathSearch<'a> {
             }
         }
         self.sent.iter().any(|issuer| {
-            path.iter().all(|certificate| certificate.signed != issuer.signed)
+            path.iter().all(|certificate| certificate.signed_bytes != issuer.signed_bytes)
                 && self.may_have_signed(issuer, last)
-                && self.completes(&[path, &[issuer]].concat())
+                && self.extends_to_trusted_root(&[path, &[issuer]].concat())
         })
     }
 
@@ -233,13 +234,11 @@ impl<'a> PathSearch<'a> {
             return false;
         }
         self.tries += 1;
-        let signed = certificate.signed;
-        let signature = certificate.signature;
-        is_signed_by(issuer, self.algorithms_of(certificate), signed, signature)
+        is_signed_by(issuer, self.matching_algorithms(certificate), certificate.signed_bytes, certificate.signature)
             || self.check_algorithm(issuer, certificate).is_err()
     }
 
-    fn algorithms_of(&self, certificate: &Certificate<'_>) -> impl Iterator<Item = Algorithm> {
+    fn matching_algorithms(&self, certificate: &Certificate<'_>) -> impl Iterator<Item = Algorithm> {
         let all = self.algorithms.iter().copied();
         all.filter(|algorithm| algorithm.signature_alg_id().as_ref() == certificate.signature_algorithm)
     }
@@ -248,24 +247,25 @@ impl<'a> PathSearch<'a> {
     fn check_algorithm(&self, issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
         let is_known_key = |algorithm: &Algorithm| algorithm.public_key_alg_id().as_ref() == issuer.key_algorithm;
         let is_rsa = issuer.key_algorithm == alg_id::RSA_ENCRYPTION.as_ref();
-        let means = if certificate.signature_algorithm == alg_id::ECDSA_SHA512.as_ref() {
+        let unsupported = if certificate.signature_algorithm == alg_id::ECDSA_SHA512.as_ref() {
             "ECDSA and SHA-512"
-        } else if self.algorithms_of(certificate).next().is_none() {
+        } else if self.matching_algorithms(certificate).next().is_none() {
             "an algorithm such as SHA-1, SHA-224, DSA, Ed448 or a rare variant of RSA-PSS"
         } else if !self.algorithms.iter().any(is_known_key) {
             "a key other than RSA, P-256, P-384 and Ed25519"
-        } else if is_rsa && issuer.key.len() < MIN_RSA_KEY_LEN {
+        } else if is_rsa && issuer.public_key.len() < MIN_RSA_KEY_LEN {
             "an RSA key below 2048 bits"
         } else {
             return Ok(());
         };
         Err(format!(
-            "the certificate of {} is signed with {means}, which krescue does not support. \
+            "the certificate of {} is signed with {unsupported}, which krescue does not support. \
              Add this certificate itself to the trust store",
             certificate.subject
         ))
     }
 
+    /// Checks a complete `path`, whose last certificate `root` has signed.
     fn validate(&self, path: &[&Certificate<'_>], root: &Certificate<'_>) -> Result<(), String> {
         let issuers = path.iter().copied().skip(1).chain([root]);
         for (certificate, issuer) in path.iter().zip(issuers) {
@@ -279,7 +279,7 @@ impl<'a> PathSearch<'a> {
         }
         let mut below: Vec<&Certificate<'_>> = Vec::new();
         for certificate in path {
-            check_limits(certificate, &below)?;
+            check_authority_limits(certificate, &below)?;
             // The certificate for an authority's new key does not lengthen the path, and needs no permitted name.
             if below.is_empty() || !certificate.is_self_issued() {
                 below.push(certificate);
@@ -299,7 +299,7 @@ fn is_signed_by(
 ) -> bool {
     algorithms
         .filter(|algorithm| algorithm.public_key_alg_id().as_ref() == signer.key_algorithm)
-        .any(|algorithm| algorithm.verify_signature(signer.key, message, signature).is_ok())
+        .any(|algorithm| algorithm.verify_signature(signer.public_key, message, signature).is_ok())
 }
 
 fn fault(certificate: &Certificate<'_>, problem: &str) -> Result<(), String> {
@@ -316,11 +316,11 @@ pub(in crate::client) fn check_dates(certificate: &Certificate<'_>, now: Timesta
     }
 }
 
-fn check_server(server: &Certificate<'_>) -> Result<(), String> {
+fn check_server_key_usage(server: &Certificate<'_>) -> Result<(), String> {
     // In every key exchange of rustls, the server signs.
     if !server.extensions.may_sign_handshakes() {
         fault(server, "is not for TLS: its key usage lacks digitalSignature")
-    } else if !server.extensions.has_server_type() {
+    } else if !server.extensions.netscape_type_permits_server() {
         fault(server, "is not for servers: its Netscape certificate type lacks server")
     } else {
         Ok(())
@@ -328,7 +328,7 @@ fn check_server(server: &Certificate<'_>) -> Result<(), String> {
 }
 
 fn check_issuer(issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
-    let problem = if !issuer.is_version_3 || issuer.extensions.authority.is_none() {
+    let problem = if !issuer.is_version_3 || issuer.extensions.authority_path_limit.is_none() {
         "is not a certificate authority"
     } else if !issuer.extensions.may_sign_certificates() {
         "has a key usage without keyCertSign"
@@ -339,36 +339,36 @@ fn check_issuer(issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Resu
 }
 
 fn check_extensions(certificate: &Certificate<'_>) -> Result<(), String> {
-    if let Some(id) = &certificate.extensions.unevaluated {
+    if let Some(id) = &certificate.extensions.unchecked_extension_id {
         let problem = format!("has the extension {id}, which krescue can neither check nor ignore");
         fault(certificate, &problem)
     } else if certificate.extensions.may_serve_tls() {
         Ok(())
     } else {
-        // Unlike in Java, this holds for authorities too, so one that issues client certificates cannot vouch for a broker.
+        // Unlike in Java, this holds for authorities too, so one that issues client certificates cannot vouch for a
+        // broker.
         fault(certificate, "is not for servers: its extended key usage lacks serverAuth")
     }
 }
 
 /// Checks the path length and the name constraints of `authority`. `below` starts with the server's certificate.
-fn check_limits(authority: &Certificate<'_>, below: &[&Certificate<'_>]) -> Result<(), String> {
+fn check_authority_limits(authority: &Certificate<'_>, below: &[&Certificate<'_>]) -> Result<(), String> {
     let count = u32::try_from(below.len().saturating_sub(1)).unwrap_or(u32::MAX);
-    if let Some(limit) = authority.extensions.authority.filter(|limit| count > *limit) {
+    if let Some(limit) = authority.extensions.authority_path_limit.filter(|limit| count > *limit) {
         let problem = format!("has a path length of {limit}, but the number of authorities below it is {count}");
         return fault(authority, &problem);
     }
     below.iter().try_for_each(|certificate| check_name_constraints(authority, certificate))
 }
 
-/// Checks that `authority` permits every name of `certificate`.
 fn check_name_constraints(authority: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
-    for name in names_of(certificate) {
-        let compare = |bases: &[GeneralName], is_exclusion| -> Option<Vec<bool>> {
+    for name in constrained_names(certificate) {
+        let compare = |bases: &[GeneralName], constraint| -> Option<Vec<bool>> {
             let bases = bases.iter().filter(|base| base.form() == name.form());
-            bases.map(|base| is_within(&name, base, is_exclusion)).collect()
+            bases.map(|base| is_within(&name, base, constraint)).collect()
         };
-        let permitted = compare(&authority.extensions.permitted, false);
-        let excluded = compare(&authority.extensions.excluded, true);
+        let permitted = compare(&authority.extensions.permitted_names, NameConstraint::Permitted);
+        let excluded = compare(&authority.extensions.excluded_names, NameConstraint::Excluded);
         let subject = &certificate.subject;
         let owner = &authority.subject;
         let Some((permitted, excluded)) = permitted.zip(excluded) else {
@@ -377,7 +377,8 @@ fn check_name_constraints(authority: &Certificate<'_>, certificate: &Certificate
                  {owner}. Add the server's own certificate to the trust store"
             ));
         };
-        if excluded.contains(&true) || !permitted.is_empty() && !permitted.contains(&true) {
+        let is_permitted = permitted.is_empty() || permitted.contains(&true);
+        if !is_permitted || excluded.contains(&true) {
             return Err(format!(
                 "the certificate of {subject} has {name}, which the name constraints (2.5.29.30) of {owner} do not permit"
             ));
@@ -388,9 +389,9 @@ fn check_name_constraints(authority: &Certificate<'_>, certificate: &Certificate
 
 /// Returns the names that constraints apply to. As in Java, a common name that may be a host counts as one, unless an
 /// alternative name has that form.
-fn names_of(certificate: &Certificate<'_>) -> Vec<GeneralName> {
+fn constrained_names(certificate: &Certificate<'_>) -> Vec<GeneralName> {
     let subject = &certificate.subject;
-    let mut names = certificate.extensions.names.clone();
+    let mut names = certificate.extensions.alternative_names.clone();
     if names.is_empty() {
         names.extend(subject.email_addresses().map(|address| GeneralName::Email(address.to_owned())));
     }
@@ -410,27 +411,24 @@ fn names_of(certificate: &Certificate<'_>) -> Vec<GeneralName> {
     names
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NameConstraint {
+    Permitted,
+    Excluded,
+}
+
 /// Returns whether `name` is in the subtree of `base`, or `None` if that is unknown.
 ///
 /// A wildcard is permitted if all of its hosts are, and excluded if one of them is.
-fn is_within(name: &GeneralName, base: &GeneralName, is_exclusion: bool) -> Option<bool> {
+fn is_within(name: &GeneralName, base: &GeneralName, constraint: NameConstraint) -> Option<bool> {
     use GeneralName::{Address, Directory, Dns, Email};
     Some(match (name, base) {
         (Directory(name), Directory(base)) => name.starts_with(base),
         (Dns(name), Dns(base)) => {
-            let name = normalize_dns_name(name);
-            let base = normalize_dns_name(base);
-            let is_below = name
-                .strip_suffix(&base)
-                .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('.'));
-            is_below || is_exclusion && covers(&name, &base)
+            is_in_domain(name, base, '.') || (constraint == NameConstraint::Excluded && matches_host(name, base))
         }
-        (Email(name), Email(base)) => {
-            let name = normalize_dns_name(name);
-            let base = normalize_dns_name(base);
-            name.strip_suffix(&base)
-                .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('@'))
-        }
+        (Email(name), Email(base)) => is_in_domain(name, base, '@'),
+        // The base is an IPv4 or IPv6 address, followed by its mask.
         (Address(name), Address(base)) if matches!(base.len(), 8 | 32) => {
             let (network, mask) = base.split_at(base.len() / 2);
             let mut bytes = name.iter().zip(network).zip(mask);
@@ -440,44 +438,53 @@ fn is_within(name: &GeneralName, base: &GeneralName, is_exclusion: bool) -> Opti
     })
 }
 
+/// Returns whether `name` is `base`, or ends in `separator` and `base`. A leading dot in `base` is its own separator.
+fn is_in_domain(name: &str, base: &str, separator: char) -> bool {
+    let name = normalize_dns_name(name);
+    let base = normalize_dns_name(base);
+    let needs_no_separator = base.is_empty() || base.starts_with('.');
+    name.strip_suffix(&base).is_some_and(|rest| needs_no_separator || rest.is_empty() || rest.ends_with(separator))
+}
+
 /// Checks the policies of `path`, which leads from the server's certificate to the last one below the trust store.
 fn check_policies(path: &[&Certificate<'_>]) -> Result<(), String> {
-    let mut valid = BTreeSet::from([ANY_POLICY]);
+    // The policies that hold for all certificates so far, from the top down.
+    let mut valid_ids = BTreeSet::from([ANY_POLICY]);
     // The certificates that may follow until a policy is required, mappings end, and `anyPolicy` ends.
     let [mut until_required, mut until_no_mapping, mut until_no_any] = [u32::MAX; 3];
     for (depth, certificate) in path.iter().enumerate().rev() {
         let policies = &certificate.extensions.policies;
         let subject = &certificate.subject;
-        if policies.has_critical_qualifier && !valid.is_empty() {
+        if policies.has_critical_qualifier && !valid_ids.is_empty() {
             return Err(format!(
                 "the certificate of {subject} has a critical policy with a qualifier, which Java refuses too"
             ));
         }
         let is_counted = depth == 0 || !certificate.is_self_issued();
-        let mut own: BTreeSet<&str> = policies.ids.iter().map(String::as_str).collect();
-        let keeps_all = own.remove(ANY_POLICY) && (until_no_any > 0 || !is_counted);
-        own.retain(|id| valid.contains(id) || valid.contains(ANY_POLICY));
-        if keeps_all {
-            own.append(&mut valid);
+        let mut own_ids: BTreeSet<&str> = policies.ids.iter().map(String::as_str).collect();
+        let inherits_all = own_ids.remove(ANY_POLICY) && (until_no_any > 0 || !is_counted);
+        own_ids.retain(|id| valid_ids.contains(id) || valid_ids.contains(ANY_POLICY));
+        if inherits_all {
+            own_ids.append(&mut valid_ids);
         }
-        valid = own;
+        valid_ids = own_ids;
         if depth > 0 {
             let mappings = policies.mappings.iter();
             let mapped: Vec<&str> = mappings
-                .filter(|(from, _)| until_no_mapping > 0 && valid.contains(from.as_str()))
+                .filter(|(from, _)| until_no_mapping > 0 && valid_ids.contains(from.as_str()))
                 .map(|(_, to)| to.as_str())
                 .collect();
-            valid.retain(|id| policies.mappings.iter().all(|(from, _)| from != id));
-            valid.extend(mapped);
+            valid_ids.retain(|id| policies.mappings.iter().all(|(from, _)| from != id));
+            valid_ids.extend(mapped);
         }
-        for (left, limit) in [
+        for (countdown, limit) in [
             (&mut until_required, policies.require_explicit),
             (&mut until_no_mapping, policies.inhibit_mapping),
             (&mut until_no_any, policies.inhibit_any),
         ] {
-            *left = left.saturating_sub(is_counted.into()).min(limit.unwrap_or(u32::MAX));
+            *countdown = countdown.saturating_sub(is_counted.into()).min(limit.unwrap_or(u32::MAX));
         }
-        if until_required == 0 && valid.is_empty() {
+        if until_required == 0 && valid_ids.is_empty() {
             return Err(format!(
                 "the chain requires a certificate policy, but none holds for the certificate of {subject}"
             ));
@@ -493,13 +500,13 @@ mod tests {
     #[test]
     fn a_wildcard_covers_one_label() {
         for pattern in ["Kafka-1.example.com", "*.example.com", "kafka-*.example.com"] {
-            assert!(covers(pattern, "kafka-1.example.com."), "{pattern}");
+            assert!(matches_host(pattern, "kafka-1.example.com."), "{pattern}");
             for host in ["example.com", "a.kafka-1.example.com", "kafka-1.example.org"] {
-                assert!(!covers(pattern, host), "{pattern} {host}");
+                assert!(!matches_host(pattern, host), "{pattern} {host}");
             }
         }
-        assert!(!covers("*", "localhost"));
-        assert!(!covers("ab*ba.example.com", "aba.example.com"));
-        assert!(!covers("kafka.*.com", "kafka.example.com"));
+        assert!(!matches_host("*", "localhost"));
+        assert!(!matches_host("ab*ba.example.com", "aba.example.com"));
+        assert!(!matches_host("kafka.*.com", "kafka.example.com"));
     }
 }

@@ -38,36 +38,38 @@ const GLOSSARY: [(&str, &str); 10] = [
     ("Recovery point", "The offset from which Kafka checks a partition after a crash."),
 ];
 
-pub(crate) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], state: &State, theme: &Theme) -> Dialog {
+pub(crate) fn dialog(input: &Input, scroll: usize, pane_keys: &[&Binding], state: &State, theme: &Theme) -> Dialog {
     let entry = |(term, text): (&str, &str)| (term.to_owned(), text.to_owned());
-    let key = |binding: &Binding| entry((binding.shown, binding.words));
+    let key = |binding: &Binding| entry((binding.label, binding.help));
     let commands = COMMANDS.iter().map(|command| {
         let usage = match command.arguments {
             "" => String::new(),
             arguments => format!(". Takes {arguments}"),
         };
-        (format!(":{}", command.name), format!("{}{usage}", command.does))
+        (format!(":{}", command.name), format!("{}{usage}", command.description))
     });
-    let (before_sort, after_sort) = keymap::GLOBAL.split_at(KEYS_BEFORE_SORT);
-    let everywhere = before_sort.iter().chain(&keymap::SORT).chain(after_sort);
+    let (before_sort, after_sort) = keymap::GLOBAL_KEYS.split_at(KEYS_BEFORE_SORT);
+    let everywhere = before_sort.iter().chain(&keymap::SORT_KEYS).chain(after_sort);
     let mut sections: [(_, Vec<_>); 6] = [
-        ("Actions", keymap::FORMS.iter().map(key).collect()),
-        ("This pane", of_pane.iter().copied().filter(|binding| !keymap::is_alias(binding)).map(key).collect()),
+        ("Actions", keymap::OPERATION_KEYS.iter().map(key).collect()),
+        (
+            "This pane",
+            pane_keys.iter().copied().filter(|binding| !keymap::repeats_shared_key(binding)).map(key).collect(),
+        ),
         ("Everywhere", everywhere.map(key).collect()),
         ("In a dialog", DIALOG_KEYS.map(entry).into()),
         ("Glossary", GLOSSARY.map(entry).into()),
         ("Commands", commands.collect()),
     ];
     if state.view.overlays.iter().any(Overlay::is_plan) {
+        // Over a plan, the keys of dialogs come first.
         sections[..4].rotate_right(1);
     }
     let mut dialog = Dialog::new("Help", 100);
-    let wanted = input.value();
     // A slash starts a search for a word whose first letter is a key.
-    let word = wanted.strip_prefix('/');
-    let wanted = word.unwrap_or(wanted).to_lowercase();
+    let search = input.value().strip_prefix('/').unwrap_or(input.value()).to_lowercase();
     for (title, mut entries) in sections {
-        entries.retain(|(term, text)| format!("{term} {text}").to_lowercase().contains(&wanted));
+        entries.retain(|(term, text)| format!("{term} {text}").to_lowercase().contains(&search));
         add_section(&mut dialog.body, title, entries, theme);
     }
     if dialog.body.is_empty() {

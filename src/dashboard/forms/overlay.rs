@@ -1,9 +1,9 @@
-//! The dialogs that cover the panes and take the keys.
+//! The dialogs that cover the panes and take the keys. They form a stack, and only the one on top gets a key.
 
 use tui_input::Input;
 
 use super::command::state::CommandInput;
-use super::free_space::state::FreeDialog;
+use super::free_space::state::FreeSpaceForm;
 use super::move_replica::MoveForm;
 use super::next_step::VersionForm;
 use super::plan::state::PlanDialog;
@@ -13,15 +13,14 @@ use super::service::state::ServiceForm;
 use super::shell_commands::CommandsPage;
 use super::truncate::TruncateForm;
 use crate::dashboard::action::MenuItem;
-use crate::dashboard::kit::{Filter, Prompt};
-use crate::dashboard::state::advice::Refused;
+use crate::dashboard::kit::{ConfirmPrompt, Filter};
+use crate::dashboard::state::advice::PlanRefusal;
 use crate::present::facts::BackupFacts;
 
 #[derive(Debug, Clone)]
 #[expect(clippy::large_enum_variant, reason = "few dialogs are open at once")]
 pub(crate) enum Overlay {
-    /// The choice between several brokers on this host.
-    Chooser {
+    BrokerChooser {
         cursor: usize,
     },
     Help {
@@ -29,47 +28,45 @@ pub(crate) enum Overlay {
         /// The first line shown.
         scroll: usize,
     },
-    Command(CommandInput),
+    CommandLine(CommandInput),
     Filter {
         input: Input,
         /// The filter that Esc restores.
-        before: Filter,
+        previous: Filter,
     },
-    /// The menu of actions.
-    Acts {
+    Menu {
         items: Vec<MenuItem>,
         cursor: usize,
         /// Why the chosen action is not available.
-        refused: Option<String>,
+        refusal: Option<String>,
     },
-    /// The applied plans, to choose one to undo.
-    Kept {
-        /// The plans, newest first.
+    /// The applied plans, newest first, to choose one to undo.
+    UndoList {
         items: Vec<BackupFacts>,
         cursor: usize,
         /// Why the chosen plan cannot be undone.
-        refused: Option<String>,
+        refusal: Option<String>,
     },
     /// The newest offline plan, or a plan for the running cluster.
     Plan(PlanDialog),
-    FreeSpace(FreeDialog),
-    /// The retention form.
-    WhatIf,
-    /// A plan was requested and is not ready yet.
-    Planning,
+    FreeSpace(FreeSpaceForm),
+    /// The retention form. Its fields are in the state of the Segments pane, which previews their effect.
+    Retention,
+    AwaitingPlan,
     Recover(RecoverForm),
     Truncate(TruncateForm),
-    Move(MoveForm),
-    Version(VersionForm),
+    MoveReplica(MoveForm),
+    KafkaVersion(VersionForm),
     /// No plan could be made, but another step resolves the refusal.
-    Refused(Refused),
-    Commands(CommandsPage),
+    PlanRefused(PlanRefusal),
+    ShellCommands(CommandsPage),
+    /// The start or the stop of the broker.
     Service(Box<ServiceForm>),
+    /// The list of steps to a serving broker.
     Route(Box<RouteForm>),
     /// The question how to quit while a scan or a job is running.
-    Quit,
-    /// A text viewer.
-    Lines {
+    QuitQuestion,
+    Text {
         title: String,
         /// The paragraphs. One that starts with `#` is a heading.
         lines: Vec<String>,
@@ -79,8 +76,8 @@ pub(crate) enum Overlay {
 }
 
 impl Overlay {
-    pub(crate) fn lines(title: &str, lines: Vec<String>) -> Self {
-        Self::Lines { title: title.to_owned(), lines, scroll: 0 }
+    pub(crate) fn text(title: &str, lines: Vec<String>) -> Self {
+        Self::Text { title: title.to_owned(), lines, scroll: 0 }
     }
 
     pub(crate) fn is_plan(&self) -> bool {
@@ -88,33 +85,33 @@ impl Overlay {
     }
 
     /// Checks whether it only shows text, so that nothing in it depends on the newest check.
-    pub(crate) fn is_text(&self) -> bool {
-        matches!(self, Self::Help { .. } | Self::Lines { .. })
+    pub(crate) fn only_shows_text(&self) -> bool {
+        matches!(self, Self::Help { .. } | Self::Text { .. })
     }
 
     /// Checks whether this is one of the forms that [`stack`](super::stack) handles. At most one of them is open.
     pub(crate) fn is_form(&self) -> bool {
         match self {
-            Self::Planning
+            Self::AwaitingPlan
             | Self::Recover(_)
             | Self::Truncate(_)
-            | Self::Move(_)
-            | Self::Version(_)
-            | Self::Refused(_)
-            | Self::Commands(_)
+            | Self::MoveReplica(_)
+            | Self::KafkaVersion(_)
+            | Self::PlanRefused(_)
+            | Self::ShellCommands(_)
             | Self::Service(_)
             | Self::Route(_) => true,
-            Self::Chooser { .. }
+            Self::BrokerChooser { .. }
             | Self::Help { .. }
-            | Self::Command(_)
+            | Self::CommandLine(_)
             | Self::Filter { .. }
-            | Self::Acts { .. }
-            | Self::Kept { .. }
+            | Self::Menu { .. }
+            | Self::UndoList { .. }
             | Self::Plan(_)
             | Self::FreeSpace(_)
-            | Self::WhatIf
-            | Self::Quit
-            | Self::Lines { .. } => false,
+            | Self::Retention
+            | Self::QuitQuestion
+            | Self::Text { .. } => false,
         }
     }
 
@@ -122,11 +119,11 @@ impl Overlay {
         self.prompt().is_some()
     }
 
-    pub(crate) fn prompt(&self) -> Option<&Prompt> {
+    pub(crate) fn prompt(&self) -> Option<&ConfirmPrompt> {
         match self {
             Self::Plan(dialog) => dialog.prompt.as_ref(),
             Self::Service(form) => form.prompt.as_ref(),
-            Self::Route(form) => form.question.as_ref().map(|question| &question.prompt),
+            Self::Route(form) => form.confirmation.as_ref().map(|question| &question.prompt),
             _ => None,
         }
     }

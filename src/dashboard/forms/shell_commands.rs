@@ -3,16 +3,17 @@
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::stack::{close, push, replace, shift};
+use crate::dashboard::forms::stack::{close_form, move_cursor, push_form, store_form};
 use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{BACK, Dialog, DialogPlacement, KeyHint, Theme, row_mark};
 use crate::dashboard::operation::rules::repair_choices;
-use crate::dashboard::panes::mirror::state::{MirrorPage, MirrorRow};
+use crate::dashboard::panes::mirror::state::{MirrorPage, MirrorRowKey};
 use crate::dashboard::panes::recovery::state::detail::DetailItem;
 use crate::dashboard::query::Query;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::PartitionRow;
 use crate::dashboard::state::work::WorkKind;
-use crate::dashboard::state::world::ShownPlan;
+use crate::dashboard::state::world::CurrentPlan;
 use crate::dashboard::update::common;
 use crate::dashboard::{operation, selection};
 use crate::plan::cleanup::CleanupGoal;
@@ -43,108 +44,89 @@ pub(crate) fn open_commands(state: &mut State, lines: Vec<String>, effects: &mut
         }
     }
     let page = CommandsPage { commands, selected: 0 };
-    copy(&page, effects);
-    push(state, Overlay::Commands(page), &mut Effects::default());
+    copy_selected(&page, effects);
+    // The page confirms nothing, so the effect that discards keys typed ahead is dropped.
+    push_form(state, Overlay::ShellCommands(page), &mut Effects::default());
 }
 
-fn copy(page: &CommandsPage, effects: &mut Effects) {
+fn copy_selected(page: &CommandsPage, effects: &mut Effects) {
     if let Some((_, command)) = page.commands.get(page.selected) {
-        common::ask(Query::Copy(command.clone()), effects);
+        common::send_query(Query::CopyToClipboard(command.clone()), effects);
     }
 }
 
+/// Handles a key. The arrows select and copy another command. `M` frees the mouse, so that text can be selected.
 pub(crate) fn on_action(state: &mut State, mut page: CommandsPage, action: &Action, effects: &mut Effects) {
     match action {
-        Action::Enter | Action::Choose('c') => close(state),
-        Action::OpenCommand => common::open_command(state),
+        Action::Enter | Action::Letter('c') => close_form(state),
+        Action::OpenCommandLine => common::open_command(state),
         Action::SaveScreen => common::save_screen(state, effects),
-        Action::Choose('M') => state.follow_with(Action::ToggleMouse),
-        Action::MoveBy(_) | Action::First | Action::Last => {
-            shift(&mut page.selected, action, page.commands.len());
-            copy(&page, effects);
-            replace(state, Overlay::Commands(page));
+        Action::Letter('M') => state.queue_action(Action::ToggleMouse),
+        Action::MoveBy(_) | Action::MoveToFirst | Action::MoveToLast => {
+            move_cursor(&mut page.selected, action, page.commands.len());
+            copy_selected(&page, effects);
+            store_form(state, Overlay::ShellCommands(page));
         }
         _ => {}
     }
 }
 
-pub(crate) fn commands(page: &CommandsPage, theme: &Theme) -> Dialog {
+pub(crate) fn dialog(page: &CommandsPage, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("", 0);
-    dialog.anchor = DialogPlacement::Bare;
+    dialog.placement = DialogPlacement::Borderless;
     for (index, (heading, command)) in page.commands.iter().enumerate() {
         if let Some(heading) = heading {
             dialog.body.text(heading, theme.dim);
         }
         let (_, style) = row_mark(index == page.selected, theme);
         if index == page.selected {
-            dialog.keep_visible = Some(dialog.body.len());
+            dialog.keep_visible = Some(dialog.body.paragraph_count());
         }
-        let step = index.cast_signed() - page.selected.cast_signed();
-        dialog.body.text(command, style).clickable(ClickTarget::Act(Action::MoveBy(step)));
+        let distance = index.cast_signed() - page.selected.cast_signed();
+        dialog.body.text(command, style).clickable(ClickTarget::Action(Action::MoveBy(distance)));
     }
-    let text = "The highlighted command is on the clipboard, if the terminal allows that.";
-    dialog.pinned.text(text, theme.text);
+    dialog.pinned.text("The highlighted command is on the clipboard, if the terminal allows that.", theme.text);
     dialog.keys.extend((page.commands.len() > 1).then_some(KeyHint::new("↑↓", "Copy another")));
     dialog.keys.extend([KeyHint::new("M", "Mouse off or on"), BACK]);
     dialog
 }
 
-/// Returns a `krescue` command for the open broker.
-fn command(state: &State, arguments: &[&str]) -> String {
-    let flags = state.shown().broker.iter().flat_map(|broker| &broker.flags);
+/// Returns a `krescue` command with the flags that select the open broker.
+fn krescue_command(state: &State, arguments: &[&str]) -> String {
+    let flags = state.world_on_screen().broker.iter().flat_map(|broker| &broker.flags);
     CommandLine::text_of(flags.map(String::as_str).chain(arguments.iter().copied()))
 }
 
-pub(crate) fn plan_command(state: &State, shown: &ShownPlan) -> String {
+/// Returns the command that makes this plan again and applies it.
+pub(crate) fn plan_command(state: &State, shown: &CurrentPlan) -> String {
     let start = match &state.view.dialogs.facts_of(shown).arguments {
         Some(arguments) => CommandLine::text_of(arguments),
-        None => format!("{} {}", command(state, &[]), command_of(&shown.plan).arguments_text()),
+        None => format!("{} {}", krescue_command(state, &[]), command_of(&shown.plan).arguments_text()),
     };
     format!("{start} --apply --yes {}", short_hash(&shown.hash))
 }
 
 /// Returns the commands for this screen. A line that starts with `#` is a heading.
-pub(crate) fn lines(state: &State) -> Vec<String> {
-    let line = |words: &[&str]| command(state, words);
-    let world = state.shown();
+pub(crate) fn commands_for_screen(state: &State) -> Vec<String> {
+    let world = state.world_on_screen();
     let mut lines = Vec::new();
-    if let Some(viewer) = &state.view.viewer {
+    if let Some(viewer) = &state.view.record_viewer {
         let dir = &viewer.partition.log_dir.join(&viewer.partition.name);
-        let from = viewer.selected().map_or(0, |entry| entry.first.0);
+        let from = viewer.selected_row().map_or(0, |entry| entry.first_offset.0);
         lines.push("# Print these records".to_owned());
         lines.push(CommandLine::export().target(dir).from_offset(from).to_string());
     }
     if state.view.pane == PaneId::Segments {
-        lines.extend(segment_lines(state, &line));
+        lines.extend(segment_lines(state));
     }
     if state.view.pane == PaneId::Mirror {
         lines.extend(mirror_lines(state));
     }
     if let Some(row) = selection::selected_partition(state) {
-        let choices = repair_choices(state, row).into_iter();
-        let available: Vec<_> = choices.filter(|(_, why_not)| why_not.is_none()).collect();
-        if !available.is_empty() {
-            lines.push("# Plan a repair of the selected partition".to_owned());
-        }
-        for (option, _) in available {
-            let decision = format!("{}={}", row.dir_name, option_name(option));
-            lines.push(line(&["recover", "--partition", &row.dir_name, "--decide", &decision]));
-        }
-        if let Some(detail) = &state.view.detail
-            && detail.log == row.id
-            && let Some((path, _)) = detail.place(world)
-        {
-            lines.push("# Dump the selected file".to_owned());
-            let path = path.display().to_string();
-            lines.push(CommandLine::dump().file(std::path::Path::new(&path)).to_string());
-            if matches!(detail.selected(world), Some(DetailItem::Segment(_))) {
-                let path = shell::quote(&path);
-                lines.push(format!("kafka-dump-log.sh --files {path} --deep-iteration"));
-            }
-        }
+        lines.extend(partition_lines(state, row));
     }
     let heading = "# Inspect, without changing anything".to_owned();
-    lines.extend([heading, line(&["scan"]), line(&["recover"])]);
+    lines.extend([heading, krescue_command(state, &["scan"]), krescue_command(state, &["recover"])]);
     if let Some(broker) = &world.broker
         && let Some(supervisor) = &broker.supervisor
     {
@@ -153,11 +135,11 @@ pub(crate) fn lines(state: &State) -> Vec<String> {
         lines.push("# Allow it to start afterward".to_owned());
         lines.push(supervisor.release.clone());
     }
-    if let Some(shown) = world.plan.as_ref().filter(|shown| !shown.applied) {
+    if let Some(shown) = world.plan.as_ref().filter(|shown| !shown.is_applied) {
         lines.push("# Apply the newest plan".to_owned());
         lines.push(plan_command(state, shown));
     }
-    if let Some(WorkKind::Apply { job, .. }) = world.work.as_ref().map(|w| &w.kind) {
+    if let Some(WorkKind::Apply { job, .. }) = world.work.as_ref().map(|work| &work.kind) {
         lines.push("# Follow or stop the job".to_owned());
         lines.push(CommandLine::jobs().to_string());
         lines.push(CommandLine::stop().job(job).to_string());
@@ -165,18 +147,44 @@ pub(crate) fn lines(state: &State) -> Vec<String> {
     lines
 }
 
-/// Returns the commands for the Segments pane and its previewed limits.
-fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String> {
-    let view = &state.view.segments;
-    let values = view.tried_limits().to_string();
-    let mut words = vec!["segments"];
-    words.extend(view.open.as_ref().map(|(_, name)| name.as_str()));
-    if !values.is_empty() {
-        words.extend(["--what-if", &values]);
+/// Returns the commands that repair the selected partition, and those that dump its selected file.
+fn partition_lines(state: &State, row: &PartitionRow) -> Vec<String> {
+    let mut lines = Vec::new();
+    let choices = repair_choices(state, row).into_iter();
+    let available: Vec<_> = choices.filter(|(_, why_not)| why_not.is_none()).collect();
+    if !available.is_empty() {
+        lines.push("# Plan a repair of the selected partition".to_owned());
     }
-    let mut lines = vec!["# List these segments".to_owned(), line(&words)];
-    let scope = state.shown().retention.as_ref().map(|facts| view.scope(facts));
-    if let Some(CleanupGoal::Shorten { names, .. }) = operation::rules::tried(state) {
+    for (option, _) in available {
+        let decision = format!("{}={}", row.dir_name, option_name(option));
+        lines.push(krescue_command(state, &["recover", "--partition", &row.dir_name, "--decide", &decision]));
+    }
+    if let Some(detail) = &state.view.partition_detail
+        && detail.row_id == row.id
+        && let Some((path, _)) = detail.selected_position(state.world_on_screen())
+    {
+        lines.push("# Dump the selected file".to_owned());
+        let path = path.display().to_string();
+        lines.push(CommandLine::dump().file(std::path::Path::new(&path)).to_string());
+        if matches!(detail.selected_item(state.world_on_screen()), Some(DetailItem::Segment(_))) {
+            let path = shell::quote(&path);
+            lines.push(format!("kafka-dump-log.sh --files {path} --deep-iteration"));
+        }
+    }
+    lines
+}
+
+fn segment_lines(state: &State) -> Vec<String> {
+    let view = &state.view.segments;
+    let limits = view.tried_limits().to_string();
+    let mut words = vec!["segments"];
+    words.extend(view.open_partition.as_ref().map(|(_, name)| name.as_str()));
+    if !limits.is_empty() {
+        words.extend(["--what-if", &limits]);
+    }
+    let mut lines = vec!["# List these segments".to_owned(), krescue_command(state, &words)];
+    let scope = state.world_on_screen().retention.as_ref().map(|facts| view.limits_scope(facts));
+    if let Some(CleanupGoal::Shorten { names, .. }) = operation::rules::previewed_cleanup(state) {
         let mut words = vec!["cleanup", "--past-retention"];
         let names: Vec<String> = match &scope {
             // `a-1` would select a topic of that name.
@@ -184,43 +192,40 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
             _ => names.iter().map(|name| shell::name_argument(name)).collect(),
         };
         words.extend(names.iter().map(String::as_str));
-        words.extend(["--what-if", &values]);
+        words.extend(["--what-if", &limits]);
         lines.push("# Delete by these limits while the broker is stopped".to_owned());
-        lines.push(line(&words));
+        lines.push(krescue_command(state, &words));
     }
-    if values.is_empty() {
+    if limits.is_empty() {
         return lines;
     }
-    let entity = match scope {
+    let scope_topic = match scope {
         Some(WhatIfScope::Partition(partition)) => Some(partition.topic),
         Some(WhatIfScope::Topic(topic)) => Some(topic),
         _ => None,
     };
-    for topic in entity.iter().chain(view.more_topics()) {
+    for topic in scope_topic.iter().chain(view.more_topics()) {
         let entity = format!("topics {}", shell::quote_option("--entity-name", topic));
         lines.push("# Set these limits for the whole topic on the running cluster".to_owned());
         lines.push(format!(
-            "kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type {entity} --add-config {values}",
-            values = shell::quote_display(&values)
+            "kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type {entity} --add-config {configs}",
+            configs = shell::quote_display(&limits)
         ));
     }
     lines
 }
 
-/// Returns the commands for the Mirror pane and its selected flow.
 fn mirror_lines(state: &State) -> Vec<String> {
-    let Some(Ok(world)) = &state.shown().mirror else {
-        return vec![];
-    };
+    let Some(Ok(mirror)) = &state.world_on_screen().mirror else { return vec![] };
     let line = |words: &[&str]| {
         let words = ["mirror"].iter().chain(words).copied();
-        let sources = world.words.iter().map(String::as_str);
-        CommandLine::text_of(words.chain(sources))
+        let source_flags = mirror.command_options.iter().map(String::as_str);
+        CommandLine::text_of(words.chain(source_flags))
     };
     let mut lines = vec!["# Inspect MirrorMaker 2".to_owned(), line(&["flows", "--partitions"]), line(&["lint"])];
     let flow = match &state.view.mirror.page {
-        MirrorPage::Flows => match state.view.mirror.selected() {
-            Some(MirrorRow::Flow(name)) => Some(name.to_string()),
+        MirrorPage::Flows => match state.view.mirror.selected_key() {
+            Some(MirrorRowKey::Flow(name)) => Some(name.to_string()),
             _ => None,
         },
         MirrorPage::Partitions(name) | MirrorPage::Groups(name, _) => Some(name.to_string()),

@@ -21,9 +21,9 @@ pub(crate) enum Submission {
     Preview(Request),
     /// Plans a next step that was offered, with the settings that it was chosen for. The arguments of its command
     /// identify it.
-    Step(Vec<String>),
+    NextStep(Vec<String>),
     /// Tries each repair option of the partitions with these dir names.
-    Repairs(Vec<String>),
+    CompareRepairs(Vec<String>),
     /// Plans the next step's recovery, or else that of the whole broker, with these choices.
     Recovery { decisions: Vec<(TopicPartition, OnLoss)>, hand_over: HandOver },
 }
@@ -37,19 +37,13 @@ impl Submission {
 #[derive(Debug, Clone)]
 pub(crate) enum FormResult {
     /// The bytes that were read so far, and those to read.
-    Progress {
-        done: u64,
-        total: u64,
-    },
+    Progress { done: u64, total: u64 },
     /// The compared options of the damaged partitions.
-    Choices(Vec<PartitionRepairs>),
-    Planned {
-        plan: Arc<RecoveryPlan>,
-        hash: String,
-        /// Why the plan was not stored and cannot be applied.
-        unstored: Option<String>,
-    },
-    /// The plan of a truncation with its loss account. It is not stored.
+    ComparedRepairs(Vec<PartitionRepairs>),
+    /// The plan was made. If it could not be stored, `why_not_stored` has the reason, and it cannot be applied.
+    Planned { plan: Arc<RecoveryPlan>, hash: String, why_not_stored: Option<String> },
+    /// The plan of a truncation with the records that it would lose. It is not stored.
     Preview(Box<RecoveryPlan>, Arc<PlanFacts>),
+    /// The request failed, for this reason.
     Failed(String),
 }

@@ -17,11 +17,13 @@ use crate::dashboard::action::{Action, Operation};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::command;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::stack::{cancel_request, close, explain, leave, open, replace, request};
+use crate::dashboard::forms::stack::{
+    cancel_request, close_form, open_form_alone, remember_origin, send_request, show_explanation, store_form,
+};
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{
-    CANCEL, CHOICE_KEYS, Dialog, KeyHint, Prose, Theme, add_choice, add_labelled, cells, field_spans, row_mark,
+    CANCEL, CHOICE_KEYS, Dialog, KeyHint, Prose, Theme, add_name_choices, add_plan_line, cells, field_spans, row_mark,
 };
 use crate::dashboard::kit::{NameChoice, TextField};
 use crate::dashboard::state::State;
@@ -38,30 +40,28 @@ use crate::terms::Offset;
 
 const LABEL_WIDTH: usize = 11;
 
-/// The truncation form: a partition, its new end, and the effect.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TruncateForm {
     pub(crate) partition: TextField,
     pub(crate) offset: TextField,
     pub(crate) focus: TruncateField,
     /// The partition that the first field names.
-    log: Option<LogId>,
-    choice: NameChoice,
-    effect: TruncateEffect,
+    partition_id: Option<LogId>,
+    matching_names: NameChoice,
+    preview: TruncatePreview,
 }
 
 impl TruncateForm {
-    /// Looks up the typed partition name.
-    fn find_partition(&mut self, state: &State) {
+    fn resolve_partition(&mut self, state: &State) {
         let typed = self.partition.value().trim();
-        self.log = selection::find_log(typed, state);
+        self.partition_id = selection::find_partition(typed, state);
         let partitions = state.world.logs.rows().filter(|row| !row.is_metadata_log());
-        self.choice = NameChoice::new(typed, partitions.map(|row| row.dir_name.as_str()));
+        self.matching_names = NameChoice::new(typed, partitions.map(|row| row.dir_name.as_str()));
     }
 
     /// Returns the offsets of the partition, if a scan has read it.
-    fn range(&self, state: &State) -> Option<OffsetRange> {
-        let log = state.world.logs.planned(state.world.logs.row(self.log?)?)?;
+    fn offset_range(&self, state: &State) -> Option<OffsetRange> {
+        let log = state.world.logs.partition_plan(state.world.logs.row(self.partition_id?)?)?;
         Some(OffsetRange {
             start: log.log_start_offset?,
             end: log.log_end_offset?,
@@ -71,17 +71,17 @@ impl TruncateForm {
     }
 
     /// Checks the fields. Returns `Ok(None)` while one of them is incomplete.
-    fn target(&self, state: &State) -> Result<Option<TruncationTarget>, String> {
+    fn typed_target(&self, state: &State) -> Result<Option<TruncationTarget>, String> {
         let name = self.partition.value().trim();
-        if self.log.is_none() && self.choice.matches.is_empty() {
+        if self.partition_id.is_none() && self.matching_names.matches.is_empty() {
             return Err(format!("This broker has no partition named {name}."));
         }
         let words: Vec<_> = self.offset.value().split_whitespace().collect();
-        if self.log.is_none() || words.is_empty() {
+        if self.partition_id.is_none() || words.is_empty() {
             return Ok(None);
         }
-        let target = command::parse::truncation_target(&words)?;
-        let (TruncationTarget::Offset(offset), Some(range)) = (target, self.range(state)) else {
+        let target = command::parse::parse_truncation_target(&words)?;
+        let (TruncationTarget::Offset(offset), Some(range)) = (target, self.offset_range(state)) else {
             return Ok(Some(target));
         };
         if offset < range.start {
@@ -109,11 +109,10 @@ pub(crate) enum TruncateField {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-enum TruncateEffect {
+enum TruncatePreview {
     /// A field is still empty.
     #[default]
     Incomplete,
-    /// The input cannot be applied, for this reason.
     Invalid(String),
     /// The partition is being read.
     Reading,
@@ -130,36 +129,35 @@ struct OffsetRange {
     ends_at_damage: bool,
 }
 
-/// Opens the truncation form. `partition` is a dir name or its start. The offset is that of the selected segment or record.
+/// Opens the form. `partition` is a dir name or its start. The offset is that of the selected segment or record.
 pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effects: &mut Effects) {
     if let Some(why) = operation::rules::offline_refusal(state) {
         let mut lines = vec![why];
         if state.world.is_broker_running() {
-            let whole = partition.as_deref().filter(|name| !name.ends_with('-'));
-            lines.extend(alternatives(whole.unwrap_or("PARTITION")));
+            let full_name = partition.as_deref().filter(|name| !name.ends_with('-'));
+            lines.extend(running_broker_help(full_name.unwrap_or("PARTITION")));
         }
-        return explain(state, "Cannot truncate now", lines);
+        return show_explanation(state, "Cannot truncate now", lines);
     }
     let mut form =
         TruncateForm { partition: TextField::proposed(partition.unwrap_or_default()), ..TruncateForm::default() };
-    form.find_partition(state);
-    if form.log.is_some() {
+    form.resolve_partition(state);
+    if form.partition_id.is_some() {
         form.focus = TruncateField::Offset;
     }
     let selected = selection::selected_partition(state).map(|row| row.id);
-    if selected == form.log
+    if selected == form.partition_id
         && let Some(offset) = selection::selected_offset(state)
     {
         // The oldest segment can begin before the log start offset.
-        let offset = form.range(state).map_or(offset, |range| offset.max(range.start));
+        let offset = form.offset_range(state).map_or(offset, |range| offset.max(range.start));
         form.offset = TextField::proposed(offset.to_string());
-        check(state, &mut form, effects);
+        update_preview(state, &mut form, effects);
     }
-    open(state, Overlay::Truncate(form));
+    open_form_alone(state, Overlay::Truncate(form));
 }
 
-/// Returns what can be done while the broker is running.
-fn alternatives(partition: &str) -> [String; 6] {
+fn running_broker_help(partition: &str) -> [String; 6] {
     [
         "The Kafka protocol cannot remove the newest records of a partition.".to_owned(),
         String::new(),
@@ -170,72 +168,69 @@ fn alternatives(partition: &str) -> [String; 6] {
     ]
 }
 
+/// Handles a key. Typing updates the preview, and Enter goes from the partition to the offset, and then to the plan.
 pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Action, effects: &mut Effects) {
-    let goes_on = match *action {
-        Action::Enter | Action::Complete(_) => true,
-        Action::MoveBy(rows) if form.focus == TruncateField::Partition => !form.choice.move_by(rows),
+    let leaves_field = match *action {
+        Action::Enter | Action::Tab(_) => true,
+        Action::MoveBy(rows) if form.focus == TruncateField::Partition => !form.matching_names.move_by(rows),
         _ => false,
     };
+    let is_valid = !matches!(form.preview, TruncatePreview::Invalid(_));
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
             // A digit completes a prefilled topic such as `orders-`, and does not replace it.
-            if form.log.is_none() && form.partition.is_proposed() && matches!(edit, InputRequest::InsertChar('0'..='9'))
-            {
+            let is_prefilled_topic = form.partition_id.is_none() && form.partition.is_proposed();
+            if is_prefilled_topic && matches!(edit, InputRequest::InsertChar('0'..='9')) {
                 form.partition.edit(InputRequest::GoToEnd);
             }
             form.partition.edit(*edit);
-            form.find_partition(state);
-            check(state, &mut form, effects);
+            form.resolve_partition(state);
+            update_preview(state, &mut form, effects);
         }
-        (TruncateField::Partition, _) if goes_on => {
-            if let Some(name) = form.choice.name() {
+        (TruncateField::Partition, _) if leaves_field => {
+            if let Some(name) = form.matching_names.selected_name() {
                 form.partition = TextField::proposed(name);
                 form.focus = TruncateField::Offset;
-                form.find_partition(state);
-                check(state, &mut form, effects);
+                form.resolve_partition(state);
+                update_preview(state, &mut form, effects);
             }
         }
         (TruncateField::Offset, Action::Edit(edit)) => {
-            let before = form.offset.value().to_owned();
+            let old_value = form.offset.value().to_owned();
             form.offset.edit(*edit);
-            if form.offset.value() != before {
-                check(state, &mut form, effects);
+            if form.offset.value() != old_value {
+                update_preview(state, &mut form, effects);
             }
         }
-        (TruncateField::Offset, Action::Complete(_) | Action::MoveBy(..0)) => {
-            form.focus = TruncateField::Partition;
-        }
-        (TruncateField::Offset, Action::Enter) => match (form.log, form.target(state)) {
-            _ if matches!(form.effect, TruncateEffect::Invalid(_)) => {}
+        (TruncateField::Offset, Action::Tab(_) | Action::MoveBy(..0)) => form.focus = TruncateField::Partition,
+        (TruncateField::Offset, Action::Enter) if is_valid => match (form.partition_id, form.typed_target(state)) {
             (Some(log), Ok(Some(target))) => {
-                close(state);
+                close_form(state);
                 cancel_request(state, effects);
-                if form.effect == TruncateEffect::Reading {
-                    form.effect = TruncateEffect::Incomplete;
+                if form.preview == TruncatePreview::Reading {
+                    form.preview = TruncatePreview::Incomplete;
                 }
-                leave(state, Overlay::Truncate(form));
-                return state.follow_with(Action::Do(Operation::Truncate(log, target)));
+                remember_origin(state, Overlay::Truncate(form));
+                return state.queue_action(Action::Do(Operation::Truncate(log, target)));
             }
-            (_, Err(why)) => form.effect = TruncateEffect::Invalid(why),
-            (_, Ok(_)) => {
-                form.effect = TruncateEffect::Invalid("Type the first offset to delete.".to_owned());
-            }
+            (_, Err(why)) => form.preview = TruncatePreview::Invalid(why),
+            (_, Ok(_)) => form.preview = TruncatePreview::Invalid("Type the first offset to delete.".to_owned()),
         },
         _ => {}
     }
-    replace(state, Overlay::Truncate(form));
+    store_form(state, Overlay::Truncate(form));
 }
 
 /// Checks the fields, and requests the preview if they are valid.
-fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
+fn update_preview(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
     match typed_request(state, form) {
         Ok(Some(truncation)) => {
-            request(state, Submission::Preview(truncation), effects);
-            form.effect = TruncateEffect::Reading;
+            send_request(state, Submission::Preview(truncation), effects);
+            form.preview = TruncatePreview::Reading;
         }
         result => {
             cancel_request(state, effects);
-            form.effect = result.map_or_else(TruncateEffect::Invalid, |_| TruncateEffect::Incomplete);
+            form.preview = result.map_or_else(TruncatePreview::Invalid, |_| TruncatePreview::Incomplete);
         }
     }
 }
@@ -243,22 +238,22 @@ fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
 /// Returns the truncation that the fields describe; `None` while one of them is not filled in.
 fn typed_request(state: &State, form: &TruncateForm) -> Result<Option<Request>, String> {
     let logs = &state.world.logs;
-    let dir = form.log.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
-    let (Some(dir), Some(target)) = (dir, form.target(state)?) else {
+    let dir = form.partition_id.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
+    let (Some(dir), Some(target)) = (dir, form.typed_target(state)?) else {
         return Ok(None);
     };
     let partition = dir.partition().ok_or(NOT_A_PARTITION)?;
     Ok(Some(Request::Truncate { partition, target, hand_over: None }))
 }
 
-pub(crate) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormResult) {
+pub(crate) fn on_preview(state: &mut State, mut form: TruncateForm, answer: FormResult) {
     let preview = match answer {
         FormResult::Preview(plan, facts) => truncation_preview(&plan, &facts.loss),
         FormResult::Failed(cause) => Err(sentence(&cause)),
         _ => return,
     };
-    form.effect = preview.map_or_else(TruncateEffect::Invalid, TruncateEffect::Ready);
-    replace(state, Overlay::Truncate(form));
+    form.preview = preview.map_or_else(TruncatePreview::Invalid, TruncatePreview::Ready);
+    store_form(state, Overlay::Truncate(form));
 }
 
 pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialog {
@@ -266,32 +261,31 @@ pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialo
     // The arrow keys move between the fields.
     dialog.keep_visible = Some(0);
     let body = &mut dialog.body;
-    let is_choosing = form.focus == TruncateField::Partition;
-    add_field(body, "Partition", &form.partition, is_choosing, theme);
-    if is_choosing {
-        add_choice(body, &form.choice, cells(2 + LABEL_WIDTH), theme);
+    let is_on_partition = form.focus == TruncateField::Partition;
+    add_field(body, "Partition", &form.partition, is_on_partition, theme);
+    if is_on_partition {
+        add_name_choices(body, &form.matching_names, cells(2 + LABEL_WIDTH), theme);
     } else {
         add_note(body, Span::styled(range_text(form, state), theme.text));
     }
-    add_field(body, "Offset", &form.offset, !is_choosing, theme);
+    add_field(body, "Offset", &form.offset, !is_on_partition, theme);
     let help = "The first offset to delete. Or type high-watermark, last-stable or epoch N.";
     add_note(body, Span::styled(help, theme.dim));
-    match &form.effect {
-        TruncateEffect::Incomplete => {}
-        TruncateEffect::Invalid(why) => _ = dialog.pinned.text(why, theme.danger),
-        TruncateEffect::Reading => _ = dialog.pinned.text("Counting the records…", theme.busy),
-        TruncateEffect::Ready(_) if is_choosing => {}
-        TruncateEffect::Ready(lines) => {
+    match &form.preview {
+        TruncatePreview::Incomplete => {}
+        TruncatePreview::Invalid(why) => _ = dialog.pinned.text(why, theme.danger),
+        TruncatePreview::Reading => _ = dialog.pinned.text("Counting the records…", theme.busy),
+        TruncatePreview::Ready(_) if is_on_partition => {}
+        TruncatePreview::Ready(lines) => {
             for line in lines {
-                add_labelled(&mut dialog.pinned, line, theme);
+                add_plan_line(&mut dialog.pinned, line, theme);
             }
         }
     }
-    dialog.keys = if is_choosing {
+    dialog.keys = if is_on_partition {
         CHOICE_KEYS.to_vec()
     } else {
-        let review = KeyHint::new("Enter", "Review the plan");
-        vec![review, KeyHint::new("↑↓", "Move"), CANCEL]
+        vec![KeyHint::new("Enter", "Review the plan"), KeyHint::new("↑↓", "Move"), CANCEL]
     };
     dialog
 }
@@ -301,7 +295,7 @@ fn add_field(body: &mut Prose, name: &str, field: &TextField, has_focus: bool, t
     let label = Span::styled(format!("{name:LABEL_WIDTH$}"), theme.title);
     body.hanging(vec![mark, label], field_spans(field, has_focus, theme));
     if !has_focus {
-        body.clickable(ClickTarget::Act(Action::Complete(1)));
+        body.clickable(ClickTarget::Action(Action::Tab(1)));
     }
 }
 
@@ -310,7 +304,7 @@ fn add_note(body: &mut Prose, note: Span<'static>) {
 }
 
 fn range_text(form: &TruncateForm, state: &State) -> String {
-    let Some(range) = form.range(state) else {
+    let Some(range) = form.offset_range(state) else {
         return "Its offsets are not scanned yet.".to_owned();
     };
     let first = text::offset(range.start);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tui_input::{Input, InputRequest};
 
 use super::cursor;
-use super::rows::{is_internal, natural};
+use super::rows::{is_internal_topic, natural_cmp};
 use crate::present::confirm::Phrase;
 use crate::terms::{Order, Timestamp};
 
@@ -35,17 +35,17 @@ impl TextField {
         self.is_proposed
     }
 
-    /// Checks whether the field holds text of the operator.
+    /// Checks whether the field holds text that the operator has typed or adopted.
     pub(crate) fn is_typed(&self) -> bool {
         !self.is_proposed && !self.value().is_empty()
     }
 
     pub(crate) fn edit(&mut self, request: InputRequest) {
-        let replaces = matches!(
+        let replaces_proposal = matches!(
             request,
             InputRequest::InsertChar(_) | InputRequest::DeletePrevChar | InputRequest::DeleteNextChar
         );
-        if std::mem::take(&mut self.is_proposed) && replaces {
+        if std::mem::take(&mut self.is_proposed) && replaces_proposal {
             self.input.reset();
         }
         self.input.handle(request);
@@ -54,11 +54,11 @@ impl TextField {
 
 /// Returns the names that contain `typed`, in any case. The exact name comes first, then those that start with it.
 /// Kafka's own topics come last.
-pub(crate) fn matching<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+pub(crate) fn names_containing<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let part = typed.to_lowercase();
     let mut names: Vec<&str> = names.filter(|name| name.to_lowercase().contains(&part)).collect();
-    let rank = |name: &str| (name != typed, !name.starts_with(typed), is_internal(name));
-    names.order_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| natural(a, b)));
+    let rank = |name: &str| (name != typed, !name.starts_with(typed), is_internal_topic(name));
+    names.order_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| natural_cmp(a, b)));
     names.dedup();
     names
 }
@@ -73,10 +73,10 @@ pub(crate) struct NameChoice {
 
 impl NameChoice {
     pub(crate) fn new<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Self {
-        Self { matches: matching(typed, names).into_iter().map(str::to_owned).collect(), selected: 0 }
+        Self { matches: names_containing(typed, names).into_iter().map(str::to_owned).collect(), selected: 0 }
     }
 
-    pub(crate) fn name(&self) -> Option<&str> {
+    pub(crate) fn selected_name(&self) -> Option<&str> {
         self.matches.get(self.selected).map(String::as_str)
     }
 
@@ -90,24 +90,23 @@ impl NameChoice {
     }
 }
 
+/// The field in which the operator types a phrase to confirm a plan.
 #[derive(Debug, Clone)]
-pub(crate) struct Prompt {
-    /// What the user must type to confirm the plan.
+pub(crate) struct ConfirmPrompt {
     pub phrase: Phrase,
     pub input: Input,
-    pub opened: Timestamp,
-    /// Whether Enter was pressed on a wrong phrase.
-    pub wrong: bool,
+    pub opened_at: Timestamp,
+    pub was_phrase_wrong: bool,
 }
 
-impl Prompt {
-    pub(crate) fn new(phrase: Phrase, opened: Timestamp) -> Self {
-        Self { phrase, input: Input::default(), opened, wrong: false }
+impl ConfirmPrompt {
+    pub(crate) fn new(phrase: Phrase, opened_at: Timestamp) -> Self {
+        Self { phrase, input: Input::default(), opened_at, was_phrase_wrong: false }
     }
 
-    /// Checks whether a key at `at` was typed ahead.
-    pub(crate) fn is_deaf(&self, at: Timestamp) -> bool {
-        at.0.saturating_sub(self.opened.0) < PROMPT_GUARD_MS
+    /// Checks whether a key at `at` came so soon after the prompt opened that it must have been typed ahead.
+    pub(crate) fn ignores_key_at(&self, at: Timestamp) -> bool {
+        at.0.saturating_sub(self.opened_at.0) < PROMPT_GUARD_MS
     }
 }
 
@@ -134,6 +133,9 @@ mod tests {
     #[test]
     fn any_part_finds_a_name_and_the_likeliest_comes_first() {
         let names = ["__orders", "eu.Orders", "orders-10", "orders-9", "orders", "clicks", "orders"];
-        assert_eq!(matching("orders", names.into_iter()), ["orders", "orders-9", "orders-10", "eu.Orders", "__orders"]);
+        assert_eq!(
+            names_containing("orders", names.into_iter()),
+            ["orders", "orders-9", "orders-10", "eu.Orders", "__orders"]
+        );
     }
 }

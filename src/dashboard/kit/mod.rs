@@ -5,8 +5,8 @@ pub(crate) mod input;
 mod rows;
 pub(crate) mod view;
 
-pub(crate) use input::{NameChoice, Prompt, TextField, matching};
+pub(crate) use input::{ConfirmPrompt, NameChoice, TextField, names_containing};
 pub(crate) use rows::{
-    Direction, FOLD_KEY, Filter, MIN_FOLDED, RowFold, Sort, SortKey, SortOrder, column_named, fold_line, is_internal,
-    is_minor, minor_label, natural,
+    FOLD_KEY, Filter, MIN_FOLDED_ROWS, RowFold, Sort, SortDirection, SortKey, SortOrder, column_named,
+    folded_rows_text, is_internal_topic, is_minor_partition, minor_partitions_label, natural_cmp,
 };

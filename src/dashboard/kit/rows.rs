@@ -1,7 +1,7 @@
 //! Decides which rows a table lists, and in which order.
 //!
-//! A table is sorted by a column in a direction, and can have a text filter. Some partitions share one row, so that the
-//! table leads with those that matter.
+//! A table is sorted by a column in a direction, and can have a text filter. *Minor* partitions, which are empty or
+//! internal, are *folded* into one row, so that the table leads with those that matter.
 
 use std::cmp::{Ordering, Reverse};
 
@@ -14,33 +14,32 @@ use crate::terms::Order;
 /// Kafka's own partitions have segments of 100 MiB and are compacted. One of this size deserves a row.
 const LARGE_INTERNAL_BYTES: u64 = 256 << 20;
 /// Fewer rows than this are listed, because a fold would save nothing.
-pub(crate) const MIN_FOLDED: usize = 2;
+pub(crate) const MIN_FOLDED_ROWS: usize = 2;
 /// The key that lists the folded rows, and folds them again.
 pub(crate) const FOLD_KEY: char = 'z';
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Direction {
+pub(crate) enum SortDirection {
     /// The usual order: names ascending, sizes and severities descending.
     #[default]
-    Natural,
-    /// The reverse of the usual order.
-    Turned,
+    Usual,
+    Reversed,
 }
 
-impl Direction {
+impl SortDirection {
     /// Turns a comparison in the usual order into one in this direction.
     pub(crate) fn apply(self, order: Ordering) -> Ordering {
         match self {
-            Self::Natural => order,
-            Self::Turned => order.reverse(),
+            Self::Usual => order,
+            Self::Reversed => order.reverse(),
         }
     }
 
     /// Sorts `rows` by a key that ascends in the usual order. Rows with equal keys keep their order in both directions.
     pub(crate) fn sort<T: Copy, K: Ord>(self, rows: &mut [T], key: impl Fn(T) -> K) {
         match self {
-            Self::Natural => rows.order_by_cached_key(|row| key(*row)),
-            Self::Turned => rows.order_by_cached_key(|row| Reverse(key(*row))),
+            Self::Usual => rows.order_by_cached_key(|row| key(*row)),
+            Self::Reversed => rows.order_by_cached_key(|row| Reverse(key(*row))),
         }
     }
 }
@@ -58,33 +57,32 @@ pub(crate) trait SortKey: Copy + PartialEq {
     /// Checks whether the usual order is descending, so that the largest or worst row comes first.
     fn descends(self) -> bool;
 
-    /// Returns the title as one word of `:sort`.
+    /// Returns the title as the operator types it after the command `:sort`.
     fn command_name(self) -> String {
         self.title().to_ascii_lowercase().replace(' ', "-")
     }
 }
 
-/// The order of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Sort<C> {
     pub(crate) column: C,
-    pub(crate) direction: Direction,
+    pub(crate) direction: SortDirection,
 }
 
 impl<C: Copy + PartialEq> Sort<C> {
     pub(crate) fn by(column: C) -> Self {
-        Self { column, direction: Direction::Natural }
+        Self { column, direction: SortDirection::Usual }
     }
 
-    pub(crate) fn turned(self) -> Self {
+    pub(crate) fn reversed(self) -> Self {
         match self.direction {
-            Direction::Natural => Self { direction: Direction::Turned, ..self },
-            Direction::Turned => Self::by(self.column),
+            SortDirection::Usual => Self { direction: SortDirection::Reversed, ..self },
+            SortDirection::Reversed => Self::by(self.column),
         }
     }
 
     /// Returns the order by the column `step` places to the right. A new column starts in its usual direction.
-    pub(crate) fn beside(self, columns: &[C], step: isize) -> Self {
+    pub(crate) fn by_neighbor(self, columns: &[C], step: isize) -> Self {
         Self::by(neighbor(columns, self.column, step))
     }
 
@@ -93,8 +91,9 @@ impl<C: Copy + PartialEq> Sort<C> {
     where
         C: SortKey,
     {
-        let descends = column.descends() == (self.direction == Direction::Natural);
-        (self.column == column).then_some(if descends { SortOrder::Descending } else { SortOrder::Ascending })
+        let is_descending = column.descends() == (self.direction == SortDirection::Usual);
+        let order = if is_descending { SortOrder::Descending } else { SortOrder::Ascending };
+        (self.column == column).then_some(order)
     }
 }
 
@@ -105,11 +104,11 @@ pub(crate) fn column_named<'a, C: SortKey + 'a>(columns: impl IntoIterator<Item 
 }
 
 /// Compares names so that `orders-9` comes before `orders-10`.
-pub(crate) fn natural(a: &str, b: &str) -> Ordering {
-    split_number(a).cmp(&split_number(b)).then_with(|| a.cmp(b))
+pub(crate) fn natural_cmp(a: &str, b: &str) -> Ordering {
+    split_trailing_number(a).cmp(&split_trailing_number(b)).then_with(|| a.cmp(b))
 }
 
-fn split_number(name: &str) -> (&str, Option<u64>) {
+fn split_trailing_number(name: &str) -> (&str, Option<u64>) {
     let digits = name.bytes().rev().take_while(u8::is_ascii_digit).count();
     let (stem, number) = name.split_at(name.len() - digits);
     (stem, number.parse().ok())
@@ -141,8 +140,8 @@ impl Filter {
             Ok(regex) => filter.regex = Some(regex),
             Err(error) => {
                 let text = error.to_string();
-                let last = text.lines().last().unwrap_or_default();
-                filter.error = Some(last.trim_start_matches("error: ").to_owned());
+                let cause_line = text.lines().last().unwrap_or_default();
+                filter.error = Some(cause_line.trim_start_matches("error: ").to_owned());
             }
         }
         filter
@@ -170,8 +169,7 @@ impl Filter {
         was_active
     }
 
-    /// Checks whether a row with these texts is shown.
-    pub(crate) fn lets_pass<'a>(&self, mut texts: impl Iterator<Item = &'a str>) -> bool {
+    pub(crate) fn accepts<'a>(&self, mut texts: impl Iterator<Item = &'a str>) -> bool {
         self.regex.as_ref().is_none_or(|regex| texts.any(|text| regex.is_match(text)) != self.inverted)
     }
 }
@@ -183,13 +181,13 @@ impl PartialEq for Filter {
 }
 
 /// Checks whether a topic or a partition dir is one of Kafka's own.
-pub(crate) fn is_internal(name: &str) -> bool {
+pub(crate) fn is_internal_topic(name: &str) -> bool {
     name.starts_with("__")
 }
 
 /// Checks whether a partition is empty, or is internal and of the usual size. It is folded unless it has a problem.
-pub(crate) fn is_minor(name: &str, bytes: Option<u64>) -> bool {
-    bytes == Some(0) || is_internal(name) && bytes.is_none_or(|bytes| bytes < LARGE_INTERNAL_BYTES)
+pub(crate) fn is_minor_partition(name: &str, bytes: Option<u64>) -> bool {
+    bytes == Some(0) || is_internal_topic(name) && bytes.is_none_or(|bytes| bytes < LARGE_INTERNAL_BYTES)
 }
 
 /// Whether the folded rows are listed.
@@ -217,13 +215,13 @@ impl RowFold {
 }
 
 /// Returns the name of the row that stands for this many minor partitions.
-pub(crate) fn minor_label(partitions: u64) -> String {
+pub(crate) fn minor_partitions_label(partitions: u64) -> String {
     text::plural(partitions, "empty or internal partition", "empty or internal partitions")
 }
 
 /// Returns the line that stands for minor partitions below a table, with its key.
-pub(crate) fn fold_line(partitions: u64) -> String {
-    format!("▸ {}. Press {FOLD_KEY} to list them.", minor_label(partitions))
+pub(crate) fn folded_rows_text(partitions: u64) -> String {
+    format!("▸ {}. Press {FOLD_KEY} to list them.", minor_partitions_label(partitions))
 }
 
 #[cfg(test)]
@@ -232,7 +230,9 @@ mod tests {
 
     #[test]
     fn ties_keep_their_order_in_both_directions() {
-        for (direction, expected) in [(Direction::Natural, ["b", "c", "aa"]), (Direction::Turned, ["aa", "b", "c"])] {
+        for (direction, expected) in
+            [(SortDirection::Usual, ["b", "c", "aa"]), (SortDirection::Reversed, ["aa", "b", "c"])]
+        {
             let mut rows = ["b", "aa", "c"];
             direction.sort(&mut rows, str::len);
             assert_eq!(rows, expected);
@@ -241,6 +241,6 @@ mod tests {
 
     #[test]
     fn the_next_column_starts_in_its_usual_direction() {
-        assert_eq!(Sort::by("size").turned().beside(&["name", "size"], 1), Sort::by("name"));
+        assert_eq!(Sort::by("size").reversed().by_neighbor(&["name", "size"], 1), Sort::by("name"));
     }
 }

@@ -10,29 +10,28 @@ use super::Dashboard;
 use super::workers::admin::{
     apply_change, make_checklist, plan_balance, plan_change, plan_failover, send_active_changes,
 };
-use super::workers::advice::error_text;
 use super::workers::bytes::read_bytes;
 use super::workers::cluster::ClusterWatch;
-use super::workers::inspect::{InspectionPurpose, Opened, with_current_time};
+use super::workers::inspect::{InspectionPurpose, OpenedBroker, with_current_time};
 use super::workers::kafka_log::KafkaLogWatch;
 use super::workers::log_view;
-use super::workers::message::Message;
-use super::workers::planning::{WantedSpace, offer_cleanup};
+use super::workers::message::{Message, error_text};
+use super::workers::planning::{SpaceToFree, offer_cleanup};
 use super::workers::retention::read_retention;
 use super::workers::undo::send_backups;
-use super::workers::volumes::{list_files, read_volumes, sample_volumes};
-use super::workers::work::{RunningGate, WatchedJob, kind};
+use super::workers::volumes::{list_files, read_volumes, spawn_space_measurement};
+use super::workers::work::{RunningGate, WatchedJob, job_work_kind};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::route::state::RouteTask;
+use crate::dashboard::forms::route::state::RouteEffect;
 use crate::dashboard::kit::view::canvas::to_text;
 use crate::dashboard::query::Query;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::session::BrokerLogin;
 use crate::disk::files;
 use crate::engine::Confirmed;
-use crate::host::connection::{broker_identity, login_offer, uses_broker_login};
+use crate::host::connection::{broker_login_name, login_offer, uses_broker_login};
 use crate::host::ports::is_dedicated_controller;
 use crate::ops::clock::now;
 use crate::ops::mirror::read_mirror;
@@ -46,17 +45,20 @@ use crate::terms::broker_login::LoginOffer;
 const NO_OPEN_BROKER: &str = "no broker is open";
 
 impl Effect {
-    /// Checks whether the effect prepares a change, and so needs a writable state dir.
+    /// Checks whether the effect prepares a change. The session then switches to another state dir if its own is full
+    /// or read-only.
     fn leads_to_change(&self) -> bool {
         matches!(
             self,
             Self::Plan(_)
                 | Self::Submit(_)
                 | Self::PlanChange(_)
-                | Self::Route(RouteTask::KeepLimits(_) | RouteTask::Save(Some(_)) | RouteTask::PlanOffline(..))
+                | Self::Route(
+                    RouteEffect::StoreLimits(_) | RouteEffect::SaveRun(Some(_)) | RouteEffect::PlanOffline(..)
+                )
                 | Self::PlanBalance { .. }
                 | Self::PlanFailover(_)
-                | Self::Ask(Query::OfferService(..))
+                | Self::Query(Query::PrepareService(..))
         )
     }
 }
@@ -72,33 +74,33 @@ impl Dashboard {
         }
         let context = &self.context;
         let messages = &self.messages;
-        let candidate = || self.candidate().cloned();
+        let candidate = || self.chosen_candidate().cloned();
         match effect {
             Effect::OpenBroker(index) => {
-                self.chosen = index;
+                self.chosen_index = index;
                 if self.candidates.get(index).is_some_and(|node| is_dedicated_controller(&node.broker)) {
-                    self.update(Event::ControllerFound);
+                    self.apply_event(Event::ControllerFound);
                 }
-                self.find_run();
+                self.show_unfinished_run();
                 self.find_broker_login();
                 self.start_inspection(InspectionPurpose::First);
                 send_active_changes(&self.context, &self.messages);
             }
-            Effect::List => {
-                let has_ended = self.job.take_if(|job| !job.runs()).is_some();
+            Effect::ListLogDirs => {
+                let has_ended = self.job.take_if(|job| !job.is_running()).is_some();
                 self.start_inspection(if has_ended { InspectionPurpose::AfterJob } else { InspectionPurpose::Again });
             }
             Effect::ReadRetention => self.read_retention(),
             Effect::ReadVolumes => self.read_volumes(),
-            Effect::SampleVolumes => sample_volumes(context, self.state.world.volumes.as_deref(), messages),
+            Effect::MeasureFreeSpace => spawn_space_measurement(context, self.state.world.volumes.as_deref(), messages),
             Effect::ListFiles { dir, name } => list_files(self.state.world.volumes.as_deref(), dir, name, messages),
-            Effect::OfferFree { dir, target } => self.offer_free(dir, target),
-            Effect::Plan(request) => self.plan(request),
-            Effect::Verify(scope) => self.verify(scope),
+            Effect::OfferCleanup { dir, target } => self.offer_cleanup(dir, target),
+            Effect::Plan(request) => self.request_plan(request),
+            Effect::Verify(scope) => self.request_verify(scope),
             Effect::Preflight => self.request_check(),
-            Effect::ListKept => send_backups(&self.context, &self.messages),
+            Effect::ListAppliedPlans => send_backups(&self.context, &self.messages),
             Effect::CancelPlan => self.cancel_plan(),
-            Effect::Apply { plan } => self.apply(plan),
+            Effect::Apply { plan_hash } => self.apply_plan(plan_hash),
             Effect::StopJob { .. } => {
                 let stopped = self.job.as_ref().map(WatchedJob::stop);
                 if let Some(Err(error)) = stopped {
@@ -106,12 +108,12 @@ impl Dashboard {
                 }
             }
             Effect::ReadBytes { log, file, position } => {
-                self.messages.spawn_event(move || Event::Bytes { log, view: read_bytes(file, position) });
+                self.messages.spawn_event(move || Event::BytesRead { log, view: read_bytes(file, position) });
             }
             Effect::WatchCluster(is_watching) => self.watch_cluster(is_watching),
-            Effect::AskCluster => {
+            Effect::PollCluster => {
                 if let Some(cluster) = &self.cluster {
-                    cluster.at_once();
+                    cluster.sample_now();
                 }
             }
             Effect::PlanBalance { broker, throttle } => plan_balance(context, candidate(), broker, throttle, messages),
@@ -121,20 +123,20 @@ impl Dashboard {
                 apply_change(context, candidate(), hash, folder, is_lasting, messages);
             }
             Effect::MakeChecklist(request) => make_checklist(context, self.host.as_deref(), request, messages),
-            Effect::UseVersion(version) => self.use_version(version),
-            Effect::Ask(query) => self.answer_query(query),
+            Effect::UseKafkaVersion(version) => self.use_kafka_version(version),
+            Effect::Query(query) => self.answer_query(query),
             Effect::ReadMirror => self.read_mirror(),
-            Effect::Submit(submission) => self.submit(submission),
-            Effect::CancelSubmission => self.form = None,
+            Effect::Submit(submission) => self.submit_form(submission),
+            Effect::CancelSubmission => self.form_worker = None,
             Effect::Route(task) => self.run_route_task(task),
             Effect::FollowKafkaLog(is_open) => {
                 self.kafka_log = is_open.then(|| KafkaLogWatch::start(&self.messages));
                 self.find_kafka_log();
             }
             Effect::SaveScreen => self.save_screen(),
-            Effect::Record { file, known } => self.record(file, known),
-            Effect::DrainInput => self.flags.drain = true,
-            Effect::Log { target, level, text } => log_view::log(target, level, &text),
+            Effect::ToggleRecording { file, initial_facts } => self.toggle_recording(file, initial_facts),
+            Effect::DiscardTypeAhead => self.flags.discards_input = true,
+            Effect::Log { source: target, level, text } => log_view::log(target, level, &text),
             Effect::Quit => self.flags.quit = true,
         }
     }
@@ -146,11 +148,10 @@ impl Dashboard {
         }
     }
 
-    /// Starts or pauses the polling of the cluster.
     pub(super) fn watch_cluster(&mut self, is_watching: bool) {
-        let candidate = self.candidate().cloned();
+        let candidate = self.chosen_candidate().cloned();
         let start = || ClusterWatch::start(&self.context, candidate, self.host.as_deref(), &self.messages);
-        self.cluster.get_or_insert_with(start).set(is_watching);
+        self.cluster.get_or_insert_with(start).set_watching(is_watching);
     }
 
     /// Reads the MirrorMaker 2 sources that were named, or else this broker's log dirs, in a thread.
@@ -160,63 +161,66 @@ impl Dashboard {
         self.messages.spawn_event(move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
             let read = read.map_err(|error| error.in_one_line());
-            Event::Mirror(read.map(Arc::new))
+            Event::MirrorRead(read.map(Arc::new))
         });
     }
 
     pub(super) fn notify(&mut self, level: NoticeLevel, text: String) {
-        self.update(Event::Notice { level, text });
+        self.apply_event(Event::Notice { level, text });
     }
 
-    /// Returns the open broker for a pane or a form.
-    pub(super) fn opened(&self, shares_snapshot: bool) -> Option<Opened> {
-        Some(Opened { host: self.host.clone()?, shares_snapshot })
+    /// Returns the open broker for a thread. With `shares_snapshot`, the thread may reuse what was read from the disk.
+    pub(super) fn opened_broker(&self, shares_snapshot: bool) -> Option<OpenedBroker> {
+        Some(OpenedBroker { host: self.host.clone()?, shares_snapshot })
     }
 
     fn read_retention(&mut self) {
-        let Some(host) = self.opened(self.state.world.retention.is_none()) else {
-            return self.update(Event::Retention(Err(NO_OPEN_BROKER.to_owned())));
+        // Only the first read reuses what the inspection has read. A later one must see the disk again.
+        let Some(host) = self.opened_broker(self.state.world.retention.is_none()) else {
+            return self.apply_event(Event::RetentionRead(Err(NO_OPEN_BROKER.to_owned())));
         };
         let world = &self.state.world;
-        let sampled = world.logs.sample.as_ref().and(world.retention.clone());
-        read_retention(&self.context, host, sampled, &self.messages);
+        // The earlier facts can be reused only while samples of the running broker keep them current.
+        let earlier = if world.logs.sample.is_some() { world.retention.clone() } else { None };
+        read_retention(&self.context, host, earlier, &self.messages);
     }
 
     fn read_volumes(&mut self) {
-        let Some(host) = self.opened(self.state.world.volumes.is_none()) else {
-            return self.update(Event::Volumes(Err(NO_OPEN_BROKER.to_owned())));
+        let Some(host) = self.opened_broker(self.state.world.volumes.is_none()) else {
+            return self.apply_event(Event::VolumesMeasured(Err(NO_OPEN_BROKER.to_owned())));
         };
-        read_volumes(&self.context, host, &self.failures, &self.messages);
+        read_volumes(&self.context, host, &self.log_dir_failures, &self.messages);
     }
 
-    fn offer_free(&mut self, dir: PathBuf, target: u64) {
-        let Some(host) = self.opened(self.is_snapshot_current()) else {
-            return self.update(Event::FreeOffer(Err(NO_OPEN_BROKER.to_owned())));
+    fn offer_cleanup(&mut self, dir: PathBuf, target: u64) {
+        let Some(host) = self.opened_broker(self.is_snapshot_current()) else {
+            return self.apply_event(Event::FreeOffer(Err(NO_OPEN_BROKER.to_owned())));
         };
-        let amount = WantedSpace {
-            bytes: target,
-            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(form)) if form.is_given && form.target.is_some()),
-        };
-        offer_cleanup(&self.context, host, dir, amount, &self.messages);
+        let top = self.state.view.top_overlay();
+        let is_from_operator =
+            matches!(top, Some(Overlay::FreeSpace(form)) if form.is_amount_given && form.target_bytes.is_some());
+        offer_cleanup(&self.context, host, dir, SpaceToFree { bytes: target, is_from_operator }, &self.messages);
     }
 
     /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
-    fn apply(&mut self, hash: String) {
+    fn apply_plan(&mut self, hash: String) {
         let shown = self.state.world.plan.as_ref().filter(|shown| shown.hash == hash);
+        // Only the plan on screen is applied, and only while no other gate is running.
         let (Some(shown), Some(host), None) = (shown, self.host.clone(), &self.gate) else {
-            return self.update(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
+            return self.apply_event(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
         };
         let context = Arc::clone(&self.context);
         let plan = Arc::clone(&shown.plan);
-        let name = hash.clone();
+        let plan_hash = hash.clone();
         self.abandon_inspection();
         self.stop_check();
         let thread = std::thread::spawn(move || {
-            let token = offline::gate::pass(&context, &host, (&plan, &name), false);
+            // `false`: this is no `--yes-to-all`, because the operator has confirmed the plan.
+            let token = offline::gate::pass(&context, &host, (&plan, &plan_hash), false);
             offline::start_job(&context, token.map_err(|refusal| refusal.error)?, Confirmed::Typed)
         });
         self.gate = Some(RunningGate { hash, thread });
-        self.update(Event::GateStarted);
+        self.apply_event(Event::GateStarted);
     }
 
     /// Waits for the gate, and follows the job that it has started.
@@ -226,33 +230,33 @@ impl Dashboard {
         };
         match thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
             Ok(job) => {
-                let kind = kind(job.id(), &hash);
+                let kind = job_work_kind(job.id(), &hash);
                 self.job = Some(WatchedJob::new(job));
-                self.update(Event::WorkStarted { kind, at: now() });
+                self.apply_event(Event::WorkStarted { kind, at: now() });
             }
             Err(error) => {
-                self.update(Event::ApplyFailed(error_text(&error)));
+                self.apply_event(Event::ApplyFailed(error_text(&error)));
                 // The gate passed this plan before, so the host has changed, and the next step may have too.
                 self.start_inspection(InspectionPurpose::Again);
             }
         }
     }
 
-    /// Begins a recording that starts with what is known, or ends the one that runs.
-    pub(super) fn record(&mut self, file: Option<PathBuf>, known: Vec<Fact>) {
+    /// Begins a recording with the `first_facts`, which the screen already has, or ends the recording that runs.
+    pub(super) fn toggle_recording(&mut self, file: Option<PathBuf>, first_facts: Vec<Fact>) {
         if let Some(recorder) = self.recorder.take() {
             let text = format!("Saved the recording {}.", recorder.path().display());
             return self.notify(NoticeLevel::Note, text);
         }
-        let Some(file) = file.or_else(|| self.state_file("recordings", "jsonl")) else {
+        let Some(file) = file.or_else(|| self.new_state_file("recordings", "jsonl")) else {
             let text = "Cannot record: no state dir is writable. Name a file with :record FILE.";
             return self.notify(NoticeLevel::Warn, text.to_owned());
         };
-        match Recorder::create(&file, &self.context.host, now(), &self.configured_log_dirs()) {
+        match Recorder::create(&file, &self.context.host_name, now(), &self.configured_log_dirs()) {
             Ok(recorder) => {
                 let text = format!("Recording to {}. Type :record to stop.", recorder.path().display());
                 self.recorder = Some(recorder);
-                for fact in known {
+                for fact in first_facts {
                     self.record_fact(fact);
                 }
                 self.notify(NoticeLevel::Note, text);
@@ -261,7 +265,6 @@ impl Dashboard {
         }
     }
 
-    /// Records what an event reports about the host.
     pub(super) fn record_event(&mut self, event: &Event) {
         if self.recorder.is_some()
             && let Some(fact) = Fact::of_event(event)
@@ -271,7 +274,7 @@ impl Dashboard {
     }
 
     fn record_fact(&mut self, fact: Fact) {
-        let written = self.recorder.as_mut().map(|recorder| recorder.take(now(), fact));
+        let written = self.recorder.as_mut().map(|recorder| recorder.record(now(), fact));
         if let Some(Err(error)) = written {
             self.recorder = None;
             self.notify(NoticeLevel::Error, format!("The recording stopped: {error}"));
@@ -279,28 +282,27 @@ impl Dashboard {
     }
 
     fn save_screen(&mut self) {
-        let Some(path) = self.state_file("screens", "txt") else {
+        let Some(path) = self.new_state_file("screens", "txt") else {
             return self.notify(NoticeLevel::Warn, "Cannot save the screen: no state dir is writable.".to_owned());
         };
         let name = path.display();
-        match files::write(&path, to_text(&self.drawn)) {
+        match files::write(&path, to_text(&self.last_frame)) {
             Ok(()) => self.notify(NoticeLevel::Note, format!("Saved the screen as {name}.")),
             Err(error) => self.notify(NoticeLevel::Warn, format!("Cannot save the screen as {name}: {error}")),
         }
     }
 
     /// Returns a new file's name in the state dir; never one in a log dir.
-    fn state_file(&self, folder: &str, ending: &str) -> Option<PathBuf> {
-        let dir = &self.context.settings.state_dir.as_ref()?.value;
-        let dir = dir.join(folder);
+    fn new_state_file(&self, folder: &str, extension: &str) -> Option<PathBuf> {
+        let dir = self.context.settings.state_dir.as_ref()?.value.join(folder);
         files::create_dir_all(&dir, 0o777).ok()?;
         let time: String = now().rfc3339().chars().filter(char::is_ascii_alphanumeric).collect();
-        Some(dir.join(format!("{time}.{ending}")))
+        Some(dir.join(format!("{time}.{extension}")))
     }
 
     /// Finds out whether the opened broker's login would help this session, and reads it if the session asked for it.
     fn find_broker_login(&mut self) {
-        let Some(node) = self.candidate() else {
+        let Some(node) = self.chosen_candidate() else {
             return;
         };
         self.state.view.broker_login = BrokerLogin::Unused(login_offer(&self.context, node));
@@ -309,6 +311,7 @@ impl Dashboard {
         }
     }
 
+    /// Switches to the broker's login because the operator has asked for it, or says why that is not possible.
     pub(super) fn use_broker_login(&mut self) {
         let refusal = match &self.state.view.broker_login {
             BrokerLogin::Unused(LoginOffer::Connection | LoginOffer::Permissions) => return self.read_broker_login(),
@@ -327,12 +330,12 @@ impl Dashboard {
 
     /// Reads the login in a thread, because opening a key store takes time.
     fn read_broker_login(&self) {
-        let Some(node) = self.candidate().cloned() else {
+        let Some(node) = self.chosen_candidate().cloned() else {
             return;
         };
         let context = Arc::clone(&self.context);
         self.messages.spawn(move |messages| {
-            let identity = broker_identity(&context, &node).map_err(|error| error_text(&error));
+            let identity = broker_login_name(&context, &node).map_err(|error| error_text(&error));
             messages.send(Message::BrokerLogin(identity));
         });
     }
@@ -345,20 +348,21 @@ impl Dashboard {
         };
         self.notify(NoticeLevel::Note, format!("This session connects with the broker's login, as {name}."));
         self.state.view.broker_login = BrokerLogin::InUse(name);
+        // If the session has not asked for the login yet, `request` switches the whole process to it.
         if uses_broker_login(&self.context) {
             return;
         }
         broker_login::request();
-        // Everything that has asked the cluster without a login asks again.
+        // Everything that has asked the cluster without a login asks again. A `due` of `None` means at once.
         if let Some(anonymous) = self.cluster.take() {
             let is_watching = anonymous.is_watching();
             drop(anonymous);
             self.watch_cluster(is_watching);
         }
-        self.changes.diagnosis.due = None;
+        self.polls.diagnosis.due = None;
         self.stop_check();
         self.start_inspection(InspectionPurpose::Again);
-        self.update(Event::HostChanged);
+        self.apply_event(Event::HostChanged);
     }
 }
 
@@ -366,6 +370,10 @@ impl Dashboard {
 fn affects_only_screen(effect: &Effect) -> bool {
     matches!(
         effect,
-        Effect::Ask(Query::Copy(_)) | Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
+        Effect::Query(Query::CopyToClipboard(_))
+            | Effect::SaveScreen
+            | Effect::DiscardTypeAhead
+            | Effect::Log { .. }
+            | Effect::Quit
     )
 }

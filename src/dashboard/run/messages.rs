@@ -1,12 +1,14 @@
-//! Handles what the threads report, and polls the broker's *presence*, which is whether it is running. An *inspection*
-//! opens the broker and lists its log dirs. The *check*, an automatic `krescue preflight`, follows it.
+//! Handles what the threads report, and polls whether the broker is running. An *inspection* opens the broker and
+//! lists its log dirs. The *check*, an automatic `krescue preflight`, follows it. A *job* applies a plan, and the
+//! *gate* is the thread that checks a confirmed plan and starts its job. A *fingerprint* is a cheap summary of the
+//! configuration and the log dirs. If a poll finds another one than the last inspection, a new inspection begins.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::workers::inspect::{InspectionPurpose, inspect, poll_broker_state};
+use super::workers::inspect::{InspectionPurpose, spawn_broker_state_poll, spawn_inspection};
 use super::workers::message::Message;
 use super::workers::startup::StartupObserver;
 use super::workers::work::WatchedJob;
@@ -22,14 +24,14 @@ use crate::ops::clock::now;
 const BROKER_STATE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The interval is shorter while the verdict is DO NOT START, because a startup would do harm within seconds.
-const GUARD_INTERVAL: Duration = Duration::from_millis(700);
-/// The log dirs of a running broker are compared only this often, because the samples already show new partitions.
+const DO_NOT_START_INTERVAL: Duration = Duration::from_millis(700);
+/// The fingerprint of a running broker is read only this often, because sampling its files shows new partitions too.
 const RUNNING_COMPARE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The inspections of the broker. Only the newest one counts, because an older one may have seen older files.
 #[derive(Debug, Default)]
 pub(super) struct Inspections {
-    pub(super) newest: u64,
+    pub(super) newest_id: u64,
     /// Whether the newest one has not reported its end yet.
     is_running: bool,
 }
@@ -41,13 +43,13 @@ impl Dashboard {
         if self.gate.is_some() {
             return;
         }
-        let Some(candidate) = self.candidate().cloned() else {
+        let Some(candidate) = self.chosen_candidate().cloned() else {
             return;
         };
         self.discard_check_result();
-        self.inspections.newest += 1;
+        self.inspections.newest_id += 1;
         self.inspections.is_running = true;
-        inspect(&self.context, candidate, purpose, self.inspections.newest, &self.messages);
+        spawn_inspection(&self.context, candidate, purpose, self.inspections.newest_id, &self.messages);
     }
 
     pub(super) fn is_inspecting(&self) -> bool {
@@ -56,23 +58,23 @@ impl Dashboard {
 
     /// Ignores the rest of the running inspection, because a job is about to change the files.
     pub(super) fn abandon_inspection(&mut self) {
-        self.inspections.newest += 1;
+        self.inspections.newest_id += 1;
         self.inspections.is_running = false;
     }
 
-    pub(super) fn on_message(&mut self, item: Message) {
-        match item {
+    pub(super) fn on_message(&mut self, message: Message) {
+        match message {
             Message::Event(event) => self.on_event(event),
-            Message::Inspection(id, item) if id == self.inspections.newest => self.on_message(*item),
+            Message::Inspection(id, message) if id == self.inspections.newest_id => self.on_message(*message),
             Message::Inspection(..) => {}
             Message::InspectionEnded => self.inspections.is_running = false,
             Message::Inspected(host) => self.on_inspected(host),
-            Message::Began(candidate, modified) => {
-                // A scan that is under way rests on older facts, so the change must be noticed again after it.
+            Message::InspectionBegan(candidate, fingerprint) => {
+                // A running scan rests on older files. The old fingerprint stays, so a later poll sees the change.
                 if !self.is_check_scanning() {
-                    self.changes.modified = Some(modified);
+                    self.polls.fingerprint = Some(fingerprint);
                 }
-                if let Some(chosen) = self.candidates.get_mut(self.chosen) {
+                if let Some(chosen) = self.candidates.get_mut(self.chosen_index) {
                     *chosen = *candidate;
                 }
             }
@@ -82,63 +84,64 @@ impl Dashboard {
             }
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_deref(), took),
             Message::BrokerLogin(identity) => self.on_broker_login(identity),
-            Message::Offered(offered) => self.offered = offered,
+            Message::StepAfterRefusal(offered) => self.step_after_refusal = offered,
             Message::Check(id, message) => self.on_check_message(id, message),
             Message::ReadyToScan(host) => self.on_inspected_for_scan(host),
-            Message::Presence(broker_state, modified) => {
+            Message::BrokerPolled(broker_state, fingerprint) => {
                 if let Some(broker_state) = broker_state {
                     self.on_broker_state(&broker_state);
                 }
-                if let Some(modified) = modified {
-                    self.on_modified(&modified);
+                if let Some(fingerprint) = fingerprint {
+                    self.on_fingerprint(&fingerprint);
                 }
             }
-            Message::JobRuns(id) if self.job.as_ref().is_some_and(|job| *job.id() == id) => {}
-            Message::JobRuns(id) => self.watch_job(&id),
+            Message::JobRunning(id) if self.job.as_ref().is_some_and(|job| *job.id() == id) => {}
+            Message::JobRunning(id) => self.watch_job(&id),
         }
     }
 
+    /// Updates the loop's own state for the events that concern it, and passes every event on to the screen's state.
     fn on_event(&mut self, event: Event) {
         match &event {
-            Event::Planned { .. } | Event::PlanFailed(_) | Event::PlanRefused(_) => self.planning = None,
-            Event::Answered(_) => self.flags.at_once = true,
+            Event::Planned { .. } | Event::PlanFailed(_) | Event::PlanRefused(_) => self.plan_worker = None,
+            Event::QueryAnswered(_) => self.flags.draws_at_once = true,
             Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
-            // A verify changes which damage is known, and which bytes are unchecked.
+            // A verify changes which damage is known, so the next diagnosis runs at once (`due` is `None`).
             Event::Verified(verified) => {
-                self.changes.diagnosis.due = None;
+                self.polls.diagnosis.due = None;
                 if verified.bad > 0 {
                     self.start_inspection(InspectionPurpose::Again);
                 }
             }
             _ => {}
         }
-        self.update(event);
+        self.apply_event(event);
     }
 
+    /// Makes `host` the open broker. A new process is watched, with a warning if the last scan has forbidden a start.
     pub(super) fn on_inspected(&mut self, host: Arc<Host>) {
         if host.broker_state != HostBrokerState::Down {
-            self.stop_reading();
+            self.cancel_offline_scans();
         }
         let pid = host.broker_state.pid();
-        if self.startup.as_ref().is_none_or(|startup| !startup.watches(pid)) {
-            self.startup = StartupObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
+        if self.startup.as_ref().is_none_or(|startup| !startup.is_watching_process(pid)) {
+            self.startup = StartupObserver::start(&self.context, &host, self.check.start_bans.clone(), &self.messages);
         }
-        // The state of a log dir depends on the presence and on `log.dirs`, so a change has the volumes read again.
-        let known = self.host.as_ref();
-        let has_changed =
-            known.is_some_and(|known| known.broker_state != host.broker_state || known.log_dirs != host.log_dirs);
+        // The state of a log dir depends on whether the broker runs and on `log.dirs`, so the volumes are read again.
+        let old = self.host.as_ref();
+        let has_changed = old.is_some_and(|old| old.broker_state != host.broker_state || old.log_dirs != host.log_dirs);
         let is_first = self.host.replace(host).is_none();
         if is_first || has_changed {
             self.find_kafka_log();
         }
         if has_changed {
-            self.update(Event::HostChanged);
+            self.apply_event(Event::HostChanged);
         }
-        self.polled_at = Instant::now();
+        self.state_polled_at = Instant::now();
     }
 
-    /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void now.
-    fn stop_reading(&mut self) {
+    /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void.
+    fn cancel_offline_scans(&mut self) {
         if self.is_broker_down() {
             self.stop_check();
             if let Some(scan) = &self.scan {
@@ -153,7 +156,7 @@ impl Dashboard {
             Some(Ok((job, events))) => {
                 self.job = Some(job);
                 for event in events {
-                    self.update(event);
+                    self.apply_event(event);
                 }
             }
             Some(Err(error)) => {
@@ -167,42 +170,42 @@ impl Dashboard {
     /// Starts a poll if one is due. A running job holds the locks, and would be mistaken for a broker.
     pub(super) fn poll_broker_state(&mut self) {
         let verdict = self.state.world.logs.report().map(|report| report.assessment.verdict);
-        let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
-        let interval = if is_forbidden { GUARD_INTERVAL } else { BROKER_STATE_INTERVAL };
+        let must_not_start = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
+        let interval = if must_not_start { DO_NOT_START_INTERVAL } else { BROKER_STATE_INTERVAL };
         // Without the margin, a tick that comes slightly early would delay the poll until the next one.
-        if self.polled_at.elapsed() + TICK / 2 >= interval
+        if self.state_polled_at.elapsed() + TICK / 2 >= interval
             && !self.is_job_running()
-            && self.changes.modified.is_some()
-            && let Some(candidate) = self.candidates.get(self.chosen)
+            && self.polls.fingerprint.is_some()
+            && let Some(candidate) = self.candidates.get(self.chosen_index)
         {
-            self.polled_at = Instant::now();
-            let compares = !self.state.world.is_live() || self.compared_at.elapsed() >= RUNNING_COMPARE_INTERVAL;
-            if compares {
-                self.compared_at = self.polled_at;
+            self.state_polled_at = Instant::now();
+            let reads_files =
+                !self.state.world.is_broker_sampled() || self.files_compared_at.elapsed() >= RUNNING_COMPARE_INTERVAL;
+            if reads_files {
+                self.files_compared_at = self.state_polled_at;
             }
-            poll_broker_state(candidate, self.host.as_ref(), compares, &self.messages);
+            spawn_broker_state_poll(candidate, self.host.as_ref(), reads_files, &self.messages);
         }
     }
 
     fn is_job_running(&self) -> bool {
-        self.gate.is_some() || self.job.as_ref().is_some_and(WatchedJob::runs)
+        self.gate.is_some() || self.job.as_ref().is_some_and(WatchedJob::is_running)
     }
 
     /// Inspects the broker again if it started or stopped.
     pub(super) fn on_broker_state(&mut self, broker_state: &HostBrokerState) {
         if self.host.as_ref().is_some_and(|host| host.broker_state == *broker_state) {
-            self.update(Event::Present(now()));
+            self.apply_event(Event::BrokerUnchanged(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
-            self.stop_reading();
+            self.cancel_offline_scans();
             self.inspect_new_broker_state();
         }
     }
 
-    /// Inspects a broker that has started or stopped. The verdict on a stopped broker is hidden at once, because it is
-    /// void.
+    /// Inspects a broker that has started or stopped. If it was stopped, its outdated verdict is hidden at once.
     pub(super) fn inspect_new_broker_state(&mut self) {
         if self.is_broker_down() {
-            self.update(Event::CheckStarted);
+            self.apply_event(Event::CheckStarted);
         }
         self.start_inspection(InspectionPurpose::Again);
     }

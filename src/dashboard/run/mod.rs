@@ -1,7 +1,8 @@
 //! The event loop, which is the only part of the dashboard that does I/O. It waits for keys, messages of threads and
-//! ticks, passes them to `update::handle`, performs the returned effects, and draws at most once a frame. The *check*
-//! is an automatic `krescue preflight`. It follows each *inspection*, which opens the broker and lists its log dirs. A
-//! *job* is the separate process that applies a plan.
+//! ticks, passes them to `update::handle`, performs the returned effects, and draws at most once a frame.
+//!
+//! An *inspection* opens the broker and lists its log dirs. The *check*, an automatic `krescue preflight`, follows it.
+//! A *job* is the separate process that applies a plan.
 
 mod check;
 mod effects;
@@ -23,12 +24,11 @@ use tokio::time::{Instant, sleep_until};
 
 use self::check::AutoCheck;
 use self::messages::Inspections;
-use self::refresh::{HostPoll, Sampling};
+use self::refresh::{HostPolls, Sampling};
 use self::terminal::{Screen, Signals, TerminalInput, has_hung_up, spawn_input};
-use self::workers::advice::Offered;
 use self::workers::cluster::ClusterWatch;
 use self::workers::kafka_log::KafkaLogWatch;
-use self::workers::message::{Message, MessageSender};
+use self::workers::message::{Message, MessageSender, OpenableStep};
 use self::workers::planning::WorkerHandle;
 use self::workers::replay::{ReplayClock, spawn_replay};
 use self::workers::startup::StartupObserver;
@@ -38,9 +38,9 @@ use crate::dashboard::effect::LogLineSource;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::panes::replicas;
-use crate::dashboard::screen::root::{Appearance, Root};
+use crate::dashboard::screen::root::{Appearance, ScreenRoot};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::{ScreenSource, Setup, State};
+use crate::dashboard::state::{ScreenSource, SessionSetup, State};
 use crate::dashboard::update::handle;
 use crate::dashboard::verdict::reporting::VerdictLog;
 use crate::host::{BrokerCandidate, Host};
@@ -59,41 +59,38 @@ const IDLE_AFTER: Duration = Duration::from_secs(3);
 /// The longest time spent on messages before the loop looks at keys and draws again.
 const MESSAGE_BUDGET: Duration = Duration::from_millis(20);
 /// The minimum time between two frames that no key caused.
-const FRAME: Duration = Duration::from_millis(100);
-/// The same for a remote terminal.
-const FRAME_REMOTE: Duration = Duration::from_millis(250);
+const FRAME_INTERVAL: Duration = Duration::from_millis(100);
+const REMOTE_FRAME_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
-pub(crate) struct Opening {
+pub(crate) struct DashboardOptions {
     pub context: Context,
     /// The brokers that were found; several make a chooser.
     pub candidates: Vec<BrokerCandidate>,
     /// What else was found while looking for brokers, a sentence each.
     pub notes: Vec<String>,
-    /// The theme and the character set.
-    pub look: Appearance,
+    pub appearance: Appearance,
     /// Whether the terminal is remote, so that frames are sent less often.
-    pub remote: bool,
-    pub show: Show,
+    pub is_remote: bool,
+    pub mode: DashboardMode,
 }
 
 #[derive(Debug)]
-pub(crate) enum Show {
+pub(crate) enum DashboardMode {
     Host,
     /// This host, with the mirror pane in front.
     Mirror,
     /// This host; what is seen goes to a new file too.
-    AndRecord(PathBuf),
-    Recording {
+    RecordHost(PathBuf),
+    Replay {
         recording: Recording,
         /// How many times faster than it happened.
         speed: u32,
     },
 }
 
-/// What the dashboard shows first.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Start {
+pub(crate) struct FirstScreen {
     /// The pane in front, if not the usual one.
     pub(crate) pane: Option<PaneId>,
     /// One line that suggests what to try.
@@ -103,8 +100,8 @@ pub(crate) struct Start {
 }
 
 /// Shows the dashboard from `start` until it is left; returns the id of a job that still runs.
-pub(crate) fn run(mut opening: Opening, start: Start) -> io::Result<Option<String>> {
-    workers::log_view::capture();
+pub(crate) fn run(mut opening: DashboardOptions, start: FirstScreen) -> io::Result<Option<String>> {
+    workers::log_view::capture_tracing();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut screen = Screen::open()?;
@@ -112,21 +109,21 @@ pub(crate) fn run(mut opening: Opening, start: Start) -> io::Result<Option<Strin
             workers::log_view::log(LogLineSource::Krescue, NoticeLevel::Warn, note);
         }
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
-        dashboard.start(opening.show);
+        dashboard.start(opening.mode);
         dashboard.state.view.hint = start.hint;
         dashboard.state.view.hint_after_job = start.hint_after_job;
-        dashboard.state.view.is_mouse_off = !dashboard.context.settings.mouse;
+        dashboard.state.view.is_mouse_off = !dashboard.context.settings.captures_mouse;
         if let Some(pane) = start.pane {
-            dashboard.act(Action::ShowPane(pane));
+            dashboard.perform_action(Action::ShowPane(pane));
         }
-        let shown = dashboard.show(&mut screen, messages).await;
+        let result = dashboard.run_loop(&mut screen, messages).await;
         drop(screen);
         // A confirmed plan is applied even if the terminal is gone.
         dashboard.finish_gate();
         if !has_hung_up() {
-            shown?;
+            result?;
         }
-        let job = dashboard.job.take().filter(WatchedJob::runs);
+        let job = dashboard.job.take().filter(WatchedJob::is_running);
         Ok(job.map(|job| job.id().to_string()))
     })
 }
@@ -134,84 +131,74 @@ pub(crate) fn run(mut opening: Opening, start: Start) -> io::Result<Option<Strin
 /// Everything that lives as long as the screen.
 struct Dashboard {
     context: Arc<Context>,
-    /// The settings with which the session began.
+    /// The options at launch. `context` changes if the session switches to another state dir or Kafka version.
     first_context: Arc<Context>,
     candidates: Vec<BrokerCandidate>,
-    /// The index of the open broker among the candidates.
-    chosen: usize,
+    chosen_index: usize,
+    /// The open broker, as the newest inspection has read it.
     host: Option<Arc<Host>>,
     inspections: Inspections,
     check: AutoCheck,
-    changes: HostPoll,
+    polls: HostPolls,
     sampling: Option<Sampling>,
-    verdicts: VerdictLog,
+    verdict_log: VerdictLog,
     /// The scan for which the broker is being inspected.
-    requested: Option<ScanPurpose>,
+    requested_scan: Option<ScanPurpose>,
     scan: Option<RunningScan>,
-    /// The worker of the requested plan.
-    planning: Option<WorkerHandle>,
-    /// The worker of the open form.
-    form: Option<WorkerHandle>,
-    /// The worker that reads records for the viewer.
-    reading: Option<WorkerHandle>,
+    plan_worker: Option<WorkerHandle>,
+    form_worker: Option<WorkerHandle>,
+    record_reader: Option<WorkerHandle>,
     /// The worker that reads the keys of a compacted partition.
-    key_reading: Option<WorkerHandle>,
+    key_reader: Option<WorkerHandle>,
     /// What `R` plans after the last plan was refused: the request that removes the cause, such as a cleanup for space.
-    offered: Option<Box<Offered>>,
+    step_after_refusal: Option<Box<OpenableStep>>,
     /// The thread that checks a confirmed plan against the disk, and then starts its job.
     gate: Option<RunningGate>,
     job: Option<WatchedJob>,
-    /// Watches the broker's startup.
     startup: Option<StartupObserver>,
     /// Follows the server log while its page is open.
     kafka_log: Option<KafkaLogWatch>,
-    /// The recording that is made.
     recorder: Option<Recorder>,
-    /// The clock of the recording that is shown.
     replay: Option<ReplayClock>,
     /// Polls the running cluster, once a pane has needed it.
     cluster: Option<ClusterWatch>,
-    /// The log dir failures that were found in server.log so far.
-    failures: Arc<Mutex<FailureLog>>,
+    log_dir_failures: Arc<Mutex<FailureLog>>,
     messages: MessageSender,
-    /// The screen as it was drawn last.
-    drawn: Buffer,
+    last_frame: Buffer,
     flags: LoopFlags,
     state: State,
-    root: Root,
-    frame: Duration,
+    root: ScreenRoot,
+    frame_interval: Duration,
     drawn_at: Instant,
-    /// Whether the clock on screen is behind.
+    /// Whether the clock on screen shows an earlier second.
     is_clock_due: bool,
-    polled_at: Instant,
-    /// When a poll last compared the configuration and the log dirs.
-    compared_at: Instant,
+    state_polled_at: Instant,
+    files_compared_at: Instant,
 }
 
 /// What the loop is to do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "flags that do not depend on each other")]
 struct LoopFlags {
-    draw: bool,
+    needs_draw: bool,
     /// Do not wait for the next frame, because the operator waits for this one.
-    at_once: bool,
-    /// Throw away input that is there.
-    drain: bool,
+    draws_at_once: bool,
+    /// A question has appeared, and keys that were typed before must not answer it.
+    discards_input: bool,
     quit: bool,
 }
 
-/// What the loop woke up for.
-enum Wake {
+enum WakeReason {
     Input(Option<TerminalInput>),
     Message(Option<Box<Message>>),
     Tick,
     Frame,
     Resize,
-    End,
+    Terminate,
 }
 
 impl Dashboard {
-    fn new(opening: &mut Opening) -> (Self, UnboundedReceiver<Message>) {
+    fn new(opening: &mut DashboardOptions) -> (Self, UnboundedReceiver<Message>) {
         let (sender, receiver) = unbounded_channel();
         let messages = MessageSender(sender);
         let hangs = messages.clone();
@@ -219,20 +206,21 @@ impl Dashboard {
             tracing::warn!(target: "engine", "{text}");
             hangs.notify(NoticeLevel::Warn, text);
         });
-        let (replay, why) = match &opening.show {
-            Show::Recording { recording, speed } => {
+        let (replay, read_only_reason) = match &opening.mode {
+            DashboardMode::Replay { recording, speed } => {
                 let first = recording.facts.first().map_or(recording.header.at, |fact| fact.at);
-                let why = "this is a recording".to_owned();
-                (Some(ReplayClock::new(first, *speed)), Some(why))
+                (Some(ReplayClock::new(first, *speed)), Some("this is a recording".to_owned()))
             }
-            Show::Host | Show::Mirror | Show::AndRecord(_) => (None, opening.context.forbidden()),
+            DashboardMode::Host | DashboardMode::Mirror | DashboardMode::RecordHost(_) => {
+                (None, opening.context.read_only_reason())
+            }
         };
-        let setup = Setup {
-            subject: if replay.is_some() { ScreenSource::Recording } else { ScreenSource::Host },
-            host: opening.context.host.clone(),
+        let setup = SessionSetup {
+            source: if replay.is_some() { ScreenSource::Recording } else { ScreenSource::Host },
+            host_name: opening.context.host_name.clone(),
             zone: jiff::tz::TimeZone::system(),
-            armed: opening.context.settings.allow_write.value && why.is_none(),
-            forbidden: why,
+            starts_in_write_mode: opening.context.settings.allow_write.value && read_only_reason.is_none(),
+            read_only_reason,
             now: replay.as_ref().map_or_else(now, ReplayClock::now),
         };
         let mut state = State::new(setup);
@@ -241,20 +229,20 @@ impl Dashboard {
             context: Arc::new(opening.context.clone()),
             first_context: Arc::new(opening.context.clone()),
             candidates: std::mem::take(&mut opening.candidates),
-            chosen: 0,
+            chosen_index: 0,
             host: None,
             inspections: Inspections::default(),
             check: AutoCheck::default(),
-            changes: HostPoll::default(),
+            polls: HostPolls::default(),
             sampling: None,
-            verdicts: VerdictLog::default(),
-            requested: None,
+            verdict_log: VerdictLog::default(),
+            requested_scan: None,
             scan: None,
-            planning: None,
-            form: None,
-            reading: None,
-            key_reading: None,
-            offered: None,
+            plan_worker: None,
+            form_worker: None,
+            record_reader: None,
+            key_reader: None,
+            step_after_refusal: None,
             gate: None,
             job: None,
             startup: None,
@@ -262,46 +250,46 @@ impl Dashboard {
             recorder: None,
             replay,
             cluster: None,
-            failures: Arc::default(),
+            log_dir_failures: Arc::default(),
             messages,
-            drawn: Buffer::empty(Rect::ZERO),
+            last_frame: Buffer::empty(Rect::ZERO),
             flags: LoopFlags::default(),
             state,
-            root: Root::new(opening.look.clone()),
-            frame: if opening.remote { FRAME_REMOTE } else { FRAME },
+            root: ScreenRoot::new(opening.appearance.clone()),
+            frame_interval: if opening.is_remote { REMOTE_FRAME_INTERVAL } else { FRAME_INTERVAL },
             drawn_at: Instant::now(),
             is_clock_due: false,
-            polled_at: Instant::now(),
-            compared_at: Instant::now(),
+            state_polled_at: Instant::now(),
+            files_compared_at: Instant::now(),
         };
         (dashboard, receiver)
     }
 
-    fn start(&mut self, show: Show) {
-        let is_named = !self.context.mirror.is_empty();
-        if is_named || matches!(show, Show::Mirror) {
-            // Read the mirror at once only if its sources were named. This broker's own log dirs are read when the
-            // operator asks.
-            let read = is_named.then_some(Action::Refresh);
-            for action in std::iter::once(Action::ShowPane(PaneId::Mirror)).chain(read) {
-                self.update(Event::Action { action, at: now() });
-            }
+    /// Shows the first pane, and then opens a broker, offers the choice of one, or begins the replay.
+    fn start(&mut self, show: DashboardMode) {
+        let has_mirror_sources = !self.context.mirror.is_empty();
+        if has_mirror_sources || matches!(show, DashboardMode::Mirror) {
+            self.apply_event(Event::Action { action: Action::ShowPane(PaneId::Mirror), at: now() });
+        }
+        // Without named sources, the mirror is read from this broker's own log dirs when the operator asks.
+        if has_mirror_sources {
+            self.apply_event(Event::Action { action: Action::Refresh, at: now() });
         }
         match show {
-            Show::Host | Show::Mirror => {}
-            Show::AndRecord(file) => self.record(Some(file), Vec::new()),
-            Show::Recording { recording, .. } => return self.start_replay(recording),
+            DashboardMode::Host | DashboardMode::Mirror => {}
+            DashboardMode::RecordHost(file) => self.toggle_recording(Some(file), Vec::new()),
+            DashboardMode::Replay { recording, .. } => return self.start_replay(recording),
         }
         // The path of a container's configuration means nothing to the operator who chooses.
-        let container =
-            |candidate: &BrokerCandidate| (self.candidates.len() > 1).then(|| candidate.container_name())?;
+        let has_several = self.candidates.len() > 1;
+        let container = |candidate: &BrokerCandidate| if has_several { candidate.container_name() } else { None };
         let choice = |candidate: &BrokerCandidate| BrokerChoice {
             label: container(candidate).map_or_else(|| candidate.label(), |name| format!("container {name}")),
             source: candidate.found_by.clone(),
             log_dirs: candidate.broker.log_dirs.value.clone(),
         };
         let choices = self.candidates.iter().map(choice).collect();
-        self.update(Event::Found(choices));
+        self.apply_event(Event::BrokersFound(choices));
     }
 
     /// Begins to show a recording, on the pane that it is about.
@@ -309,43 +297,44 @@ impl Dashboard {
         let Some(clock) = self.replay.clone() else {
             return;
         };
-        if let Some(text) = recording.left_out() {
+        if let Some(text) = recording.skipped_note() {
             self.notify(NoticeLevel::Warn, text);
         }
         if recording.is_of_a_cluster() {
-            self.act(Action::ShowPane(PaneId::Replicas));
+            self.perform_action(Action::ShowPane(PaneId::Replicas));
         }
-        spawn_replay(recording.facts, clock, &self.messages.0);
+        spawn_replay(recording.facts, clock, &self.messages);
     }
 
-    fn act(&mut self, action: Action) {
-        self.update(Event::Action { action, at: self.now() });
+    fn perform_action(&mut self, action: Action) {
+        self.apply_event(Event::Action { action, at: self.now() });
     }
 
-    /// Returns the open broker as it was found.
-    fn candidate(&self) -> Option<&BrokerCandidate> {
-        self.candidates.get(self.chosen)
+    fn chosen_candidate(&self) -> Option<&BrokerCandidate> {
+        self.candidates.get(self.chosen_index)
     }
 
-    /// Applies an event to the state and runs its effects.
-    fn update(&mut self, event: Event) {
+    fn apply_event(&mut self, event: Event) {
         // The clock causes a frame each second, which is soon enough for the result of a poll.
         let is_poll = matches!(
             event,
-            Event::Present(_) | Event::Cluster(_) | Event::ClusterLost { .. } | Event::ControllerSampled(_)
+            Event::BrokerUnchanged(_)
+                | Event::ClusterSampled(_)
+                | Event::ClusterLost { .. }
+                | Event::ControllerSampled(_)
         );
-        self.flags.draw |= !is_poll || self.replay.is_some();
+        self.flags.needs_draw |= !is_poll || self.replay.is_some();
         self.record_event(&event);
         for effect in handle(&mut self.state, event) {
             self.run_effect(effect);
         }
         if let Some(cluster) = &self.cluster {
-            cluster.widen(replicas::scope::shows_other_brokers(&self.state));
+            cluster.include_other_brokers(replicas::scope::shows_other_brokers(&self.state));
         }
     }
 
     /// Runs the loop until the dashboard quits. A key is drawn at once, and anything else waits for the next frame.
-    async fn show(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {
+    async fn run_loop(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {
         let mut input = spawn_input()?;
         let mut signals = Signals::new()?;
         let mut ticked_at = Instant::now();
@@ -353,37 +342,37 @@ impl Dashboard {
         let mut next_second = ticked_at;
         self.draw(screen)?;
         while !self.flags.quit {
-            let due = self.drawn_at + self.frame;
+            let next_frame = self.drawn_at + self.frame_interval;
             let is_idle = typed_at.elapsed() >= IDLE_AFTER && self.has_nothing_to_poll();
             let tick = if is_idle { next_second } else { ticked_at + TICK };
             let wake = tokio::select! {
                 biased;
                 wake = signals.recv() => wake,
-                event = input.recv() => Wake::Input(event),
-                () = sleep_until(tick) => Wake::Tick,
-                event = messages.recv() => Wake::Message(event.map(Box::new)),
-                () = sleep_until(due), if self.flags.draw => Wake::Frame,
+                event = input.recv() => WakeReason::Input(event),
+                () = sleep_until(tick) => WakeReason::Tick,
+                event = messages.recv() => WakeReason::Message(event.map(Box::new)),
+                () = sleep_until(next_frame), if self.flags.needs_draw => WakeReason::Frame,
             };
             match wake {
-                Wake::End | Wake::Input(None) => self.flags.quit = true,
-                Wake::Input(Some(event)) => {
+                WakeReason::Terminate | WakeReason::Input(None) => self.flags.quit = true,
+                WakeReason::Input(Some(event)) => {
                     self.on_input(&event);
-                    self.flags.at_once = true;
+                    self.flags.draws_at_once = true;
                     typed_at = Instant::now();
                 }
-                Wake::Message(Some(item)) => self.on_message(*item),
-                Wake::Resize => self.flags.draw = true,
-                Wake::Message(None) | Wake::Frame => {}
-                Wake::Tick => {
+                WakeReason::Message(Some(message)) => self.on_message(*message),
+                WakeReason::Resize => self.flags.needs_draw = true,
+                WakeReason::Message(None) | WakeReason::Frame => {}
+                WakeReason::Tick => {
                     ticked_at = Instant::now();
                     next_second =
                         ticked_at + Duration::from_millis(1000 - self.now().0.rem_euclid(1000).unsigned_abs());
                     self.on_tick();
                 }
             }
-            self.drain(&mut input, &mut messages);
-            let at_once = std::mem::take(&mut self.flags.at_once);
-            if self.flags.draw && (at_once || Instant::now() >= due) {
+            self.handle_queued(&mut input, &mut messages);
+            let at_once = std::mem::take(&mut self.flags.draws_at_once);
+            if self.flags.needs_draw && (at_once || Instant::now() >= next_frame) {
                 self.draw(screen)?;
             }
         }
@@ -392,28 +381,34 @@ impl Dashboard {
 
     /// Checks whether the dashboard only watches a running broker, and awaits no worker's result.
     fn has_nothing_to_poll(&self) -> bool {
-        let is_watching =
-            self.state.world.is_live() && self.state.view.overlays.is_empty() && self.state.route_run().is_none();
+        let is_watching = self.state.world.is_broker_sampled()
+            && self.state.view.overlays.is_empty()
+            && self.state.active_run().is_none();
         is_watching && self.is_idle() && !self.check.is_pending() && !self.is_sampling()
     }
 
     /// Handles the input and the messages that are waiting, so that a burst causes one frame.
-    fn drain(&mut self, input: &mut UnboundedReceiver<TerminalInput>, messages: &mut UnboundedReceiver<Message>) {
+    fn handle_queued(
+        &mut self,
+        input: &mut UnboundedReceiver<TerminalInput>,
+        messages: &mut UnboundedReceiver<Message>,
+    ) {
         let deadline = Instant::now() + MESSAGE_BUDGET;
         loop {
             while let Ok(event) = input.try_recv() {
-                // Keys that were typed before a question appeared must not answer it.
-                if !(self.flags.drain && matches!(event, TerminalInput::Key(_) | TerminalInput::Mouse(_))) {
+                let is_discarded =
+                    self.flags.discards_input && matches!(event, TerminalInput::Key(_) | TerminalInput::Mouse(_));
+                if !is_discarded {
                     self.on_input(&event);
                 }
             }
-            self.flags.drain = false;
+            self.flags.discards_input = false;
             while Instant::now() < deadline
-                && let Ok(item) = messages.try_recv()
+                && let Ok(message) = messages.try_recv()
             {
-                self.on_message(item);
+                self.on_message(message);
             }
-            if !self.flags.drain {
+            if !self.flags.discards_input {
                 break;
             }
         }
@@ -421,13 +416,13 @@ impl Dashboard {
 
     fn on_input(&mut self, input: &TerminalInput) {
         match input {
-            TerminalInput::Key(key) => self.act(self.root.on_key(&self.state, *key)),
+            TerminalInput::Key(key) => self.perform_action(self.root.on_key(&self.state, *key)),
             TerminalInput::Mouse(mouse) => {
                 if let Some(event) = self.root.on_mouse(&self.state, *mouse, self.now()) {
-                    self.update(event);
+                    self.apply_event(event);
                 }
             }
-            TerminalInput::Resized => self.flags.draw = true,
+            TerminalInput::Resized => self.flags.needs_draw = true,
             // A job continues without its terminal.
             TerminalInput::Gone => self.flags.quit = true,
         }
@@ -451,37 +446,37 @@ impl Dashboard {
         workers::log_view::flush();
         self.poll_scan();
         for event in self.job.as_mut().map_or_default(WatchedJob::poll) {
-            self.update(event);
+            self.apply_event(event);
         }
         self.start_due_check();
-        self.watch_space();
-        self.renew_step();
-        self.follow_cluster();
-        // The clock shows seconds: a tick within one changes nothing on screen.
+        self.recheck_on_space_change();
+        self.recheck_running_broker_if_due();
+        self.recheck_on_cluster_change();
+        // The clock shows seconds, so a tick within one needs no frame, although `update` asks for one.
         let time = self.now();
-        let was_dirty = self.flags.draw;
-        let same_second = time.0 / 1000 == self.state.now.0 / 1000;
-        self.update(Event::Tick(time));
-        let asks = self.state.view.top().is_some_and(Overlay::has_prompt);
-        self.is_clock_due |= !same_second;
+        let needed_frame = self.flags.needs_draw;
+        let is_new_second = time.0 / 1000 != self.state.now.0 / 1000;
+        self.apply_event(Event::Tick(time));
+        let has_prompt = self.state.view.top_overlay().is_some_and(Overlay::has_prompt);
+        self.is_clock_due |= is_new_second;
         // A sample that is under way causes a frame in a moment, which then shows the new second too.
-        let waits_for_sample = !same_second && self.is_sampling();
-        self.flags.draw = was_dirty || asks || self.is_clock_due && !waits_for_sample;
+        let waits_for_sample = is_new_second && self.is_sampling();
+        self.flags.needs_draw = needed_frame || has_prompt || self.is_clock_due && !waits_for_sample;
     }
 
     fn draw(&mut self, screen: &mut Screen) -> io::Result<()> {
         // Log lines carry the system's time, which differs from that of a demo or a replay.
         let wall = Timestamp(jiff::Timestamp::now().as_millisecond());
-        let shown = self.now();
-        self.state.view.event_clock.observe(wall, shown);
-        self.state.refresh();
-        if let Some(line) = self.verdicts.observe(&mut self.state) {
+        let on_screen = self.now();
+        self.state.view.event_clock.observe(wall, on_screen);
+        self.state.refresh_tables();
+        if let Some(line) = self.verdict_log.log_current_verdict(&mut self.state) {
             self.run_effect(line);
         }
         workers::log_view::flush();
         let root = &mut self.root;
         let state = &self.state;
-        let drawn = &mut self.drawn;
+        let drawn = &mut self.last_frame;
         screen.use_mouse(!state.view.is_mouse_off)?;
         screen.terminal().draw(|frame| {
             let area = frame.area();
@@ -489,7 +484,7 @@ impl Dashboard {
             drawn.area = area;
             drawn.content.clone_from(&frame.buffer_mut().content);
         })?;
-        self.flags.draw = false;
+        self.flags.needs_draw = false;
         self.is_clock_due = false;
         self.drawn_at = Instant::now();
         Ok(())

@@ -1,36 +1,37 @@
 //! Starts the threads that answer the operator's requests.
 //!
 //! These are scans and plans, the reads of records and keys, reports, the start and stop of the broker, and the tasks
-//! of a route. A *route* lists the steps to a serving broker, and a *run* takes them after one confirmation.
+//! of a route. A *route* lists the steps to a serving broker, and a *run* takes them after one confirmation. The
+//! *check* (`self.check`) is the preflight that the dashboard runs automatically. It ends with an advised next step.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::workers::advice::error_text;
-use super::workers::inspect::{InspectionPurpose, inspect_for_scan, with_current_time};
-use super::workers::planning::{PlanningWorker, WorkerHandle, naming_the_broker};
-use super::workers::route::{StepPlanner, plan_change, run_service};
+use super::workers::inspect::{InspectionPurpose, spawn_inspection_for_scan, with_current_time};
+use super::workers::message::error_text;
+use super::workers::planning::{PlanningWorker, WorkerHandle, context_selecting_broker};
+use super::workers::route::{StepPlanner, plan_admin_step, run_service_step};
 use super::workers::work::{RunningScan, ScanPurpose};
 use super::{Dashboard, terminal};
 use crate::dashboard::event::Event;
-use crate::dashboard::forms::route::state::{RouteEvent, RouteRunEnd, RouteTask};
+use crate::dashboard::forms::route::state::{RouteEffect, RouteEvent, RouteRunEnd};
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::panes::segments::state::facts::LogKey;
+use crate::dashboard::panes::segments::state::facts::PartitionDirKey;
 use crate::dashboard::query::{Query, QueryAnswer, ReportCommand};
 use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::engine::CommitReach;
+use crate::engine::CommitReadExtent;
 use crate::host::pod::Pod;
 use crate::host::{BrokerCandidate, Host, HostAccess};
 use crate::ops::admin::pending_limits;
 use crate::ops::check::outline_after_stop;
 use crate::ops::clock::now;
 use crate::ops::listing::broker_facts;
-use crate::ops::next_step::RequestStep;
-use crate::ops::offline::account::commits_within;
+use crate::ops::next_step::StepCommand;
+use crate::ops::offline::account::group_commits_within;
 use crate::ops::offline::global_arguments;
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::records::PartitionRecords;
@@ -41,7 +42,7 @@ use crate::ops::{Context, OpError};
 use crate::plan::RunRecord;
 use crate::plan::preflight::{StopReport, StopVerdict};
 use crate::present::offline::request::{RecoverRequest, Request};
-use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
+use crate::present::service::{ConfirmedServiceAction, ServiceAction, ServiceOffer};
 use crate::route::outline::OutlineStep;
 use crate::route::run::Consent;
 use crate::settings::{SettingSource, Sourced};
@@ -57,44 +58,45 @@ const MAX_REPORT_LINES: usize = 5000;
 const UNFINISHED_RUN_MS: i64 = 6 * 3_600_000;
 
 impl Dashboard {
-    /// Makes the plan that `request` asks for. It replaces an earlier request that has no answer yet.
-    pub(super) fn plan(&mut self, request: Request) {
+    /// Makes the plan that `request` asks for. It replaces an earlier request that has no answer yet. A recovery of
+    /// the whole broker waits for the automatic preflight, or becomes a mere scan if the broker may be running.
+    pub(super) fn request_plan(&mut self, request: Request) {
         self.drop_unanswered_request();
         if !request.recovers_whole_broker() {
             self.start_planning(request);
         } else if !self.is_broker_down() {
             self.inspect_for_scan(ScanPurpose::Recovery(Box::new(request)));
-        } else if !self.wait_for_check(&request) {
+        } else if !self.queue_behind_check(&request) {
             self.start_planning(request);
         }
     }
 
-    pub(super) fn verify(&mut self, scope: VerifyScope) {
+    pub(super) fn request_verify(&mut self, scope: VerifyScope) {
         self.drop_unanswered_request();
         self.inspect_for_scan(ScanPurpose::Verify(scope));
     }
 
     fn drop_unanswered_request(&mut self) {
-        self.planning = None;
-        self.check.waiting = None;
+        self.plan_worker = None;
+        self.check.waiting_request = None;
     }
 
     pub(super) fn start_planning(&mut self, request: Request) {
-        self.planning = self.start_worker(with_current_time(&self.context), request, None);
+        self.plan_worker = self.start_planning_worker(with_current_time(&self.context), request, None);
     }
 
     /// Cancels the previous submission of a form, and answers this one with an [`Event::FormAnswered`].
-    pub(super) fn submit(&mut self, submission: Submission) {
-        self.form = None;
+    pub(super) fn submit_form(&mut self, submission: Submission) {
+        self.form_worker = None;
         let Some((context, request)) = self.request_of(&submission) else {
             let cause = "This step is out of date. Press r to check again.".to_owned();
-            return self.update(Event::FormAnswered(submission, Box::new(FormResult::Failed(cause))));
+            return self.apply_event(Event::FormAnswered(submission, Box::new(FormResult::Failed(cause))));
         };
-        self.form = self.start_worker(context, request, Some(submission));
+        self.form_worker = self.start_planning_worker(context, request, Some(submission));
     }
 
     /// Returns the options and the request that answer `submission`. A next step is looked up by its arguments, in the
-    /// step after a refused plan (`offered`) and in the check's (`advised`). It is `None` if neither matches any more.
+    /// step after a refused plan and in that of the automatic preflight. It is `None` if neither matches any more.
     fn request_of(&self, submission: &Submission) -> Option<(Context, Request)> {
         match submission {
             Submission::Plan { request, bootstrap } => {
@@ -103,51 +105,53 @@ impl Dashboard {
                 Some((context, request.clone()))
             }
             Submission::Preview(request) => Some((with_current_time(&self.context), request.clone())),
-            Submission::Step(arguments) => {
-                let mut offered = self.offered.iter().chain(&self.check.advised);
-                let offered = offered.find(|offered| offered.arguments == *arguments)?;
-                Some(self.for_session(offered.step.clone()))
+            Submission::NextStep(arguments) => {
+                let mut steps = self.step_after_refusal.iter().chain(&self.check.advised_step);
+                let same = steps.find(|step| step.arguments == *arguments)?;
+                Some(self.adapt_step_to_session(same.request_step.clone()))
             }
-            Submission::Repairs(_) => {
+            Submission::CompareRepairs(_) => {
                 let (context, recovery) = self.advised_recovery();
                 Some((context, Request::Recover(recovery)))
             }
             Submission::Recovery { decisions, hand_over } => {
                 let (context, mut recovery) = self.advised_recovery();
                 recovery.decisions.clone_from(decisions);
-                Some((context, Request::Recover(recovery.preferring(*hand_over))))
+                Some((context, Request::Recover(recovery.with_preferred_hand_over(*hand_over))))
             }
         }
     }
 
     /// Returns the next step if it is a recovery, and else the plain recovery of the whole broker.
     fn advised_recovery(&self) -> (Context, RecoverRequest) {
-        match self.check.advised.as_ref().map(|advised| self.for_session(advised.step.clone())) {
+        match self.check.advised_step.as_ref().map(|advised| self.adapt_step_to_session(advised.request_step.clone())) {
             Some((context, Request::Recover(recovery))) => (context, recovery),
             _ => (with_current_time(&self.context), RecoverRequest::default()),
         }
     }
 
     /// Returns the options and the request of a next step, as this session applies it.
-    pub(super) fn for_session(&self, step: RequestStep) -> (Context, Request) {
+    pub(super) fn adapt_step_to_session(&self, step: StepCommand) -> (Context, Request) {
         let mut context = with_current_time(&step.context);
         // The step's options are those of a standalone command, so restore this session's `--read-only` and state dir.
         context.settings.policy = self.context.settings.policy.clone();
         context.settings.state_dir.clone_from(&self.context.settings.state_dir);
         match step.request {
-            Request::Recover(recovery) => (context, Request::Recover(recovery.preferring(self.state.view.hand_over))),
+            Request::Recover(recovery) => {
+                (context, Request::Recover(recovery.with_preferred_hand_over(self.state.view.hand_over)))
+            }
             other => (context, other),
         }
     }
 
-    fn start_worker(
+    fn start_planning_worker(
         &mut self,
         context: Context,
         request: Request,
         submission: Option<Submission>,
     ) -> Option<WorkerHandle> {
-        let Some(opened) = self.opened(self.is_snapshot_current()) else {
-            self.update(Event::PlanFailed(NO_BROKER.to_owned()));
+        let Some(broker) = self.opened_broker(self.is_snapshot_current()) else {
+            self.apply_event(Event::PlanFailed(NO_BROKER.to_owned()));
             return None;
         };
         let task = WorkerHandle::default();
@@ -155,8 +159,8 @@ impl Dashboard {
             request,
             submission,
             context,
-            opened,
-            scan: self.check.scanned.clone(),
+            broker,
+            scan: self.check.last_scan.clone(),
             is_cancelled: Arc::clone(&task.0),
             messages: self.messages.clone(),
         };
@@ -174,7 +178,7 @@ impl Dashboard {
     }
 
     /// Continues as if krescue had been started with `--kafka-version`.
-    pub(super) fn use_version(&mut self, version: KafkaVersion) {
+    pub(super) fn use_kafka_version(&mut self, version: KafkaVersion) {
         let mut context = Context::clone(&self.context);
         let source = SettingSource::Flag { name: "--kafka-version" };
         context.settings.kafka_version = Some(Sourced::new(version, source));
@@ -183,26 +187,27 @@ impl Dashboard {
         self.start_inspection(InspectionPurpose::Again);
     }
 
+    /// Opens the broker again before a scan. If that is already under way, only the purpose is replaced.
     fn inspect_for_scan(&mut self, purpose: ScanPurpose) {
-        let Some(candidate) = self.candidate().cloned() else {
-            return self.update(Event::PlanFailed(NO_BROKER.to_owned()));
+        let Some(candidate) = self.chosen_candidate().cloned() else {
+            return self.apply_event(Event::PlanFailed(NO_BROKER.to_owned()));
         };
-        if self.requested.replace(purpose).is_none() {
-            inspect_for_scan(&self.context, candidate, &self.messages);
+        if self.requested_scan.replace(purpose).is_none() {
+            spawn_inspection_for_scan(&self.context, candidate, &self.messages);
         }
     }
 
     pub(super) fn on_inspected_for_scan(&mut self, host: Result<Arc<Host>, String>) {
-        let Some(purpose) = self.requested.take() else {
+        let Some(purpose) = self.requested_scan.take() else {
             return;
         };
         let host = match host {
             Ok(host) => host,
-            Err(cause) => return self.update(Event::PlanFailed(cause)),
+            Err(cause) => return self.apply_event(Event::PlanFailed(cause)),
         };
         self.on_broker_state(&host.broker_state);
         self.on_inspected(Arc::clone(&host));
-        self.update(Event::Opened(Box::new(broker_facts(&self.context, &host, now()))));
+        self.apply_event(Event::BrokerOpened(Box::new(broker_facts(&self.context, &host, now()))));
         self.pause_check();
         match RunningScan::start(&self.context, &host, purpose) {
             Ok(scan) => {
@@ -210,9 +215,9 @@ impl Dashboard {
                 if let Some(earlier) = self.scan.replace(scan) {
                     earlier.cancel();
                 }
-                self.update(Event::WorkStarted { kind, at: now() });
+                self.apply_event(Event::WorkStarted { kind, at: now() });
             }
-            Err(cause) => self.update(Event::PlanFailed(cause)),
+            Err(cause) => self.apply_event(Event::PlanFailed(cause)),
         }
     }
 
@@ -221,23 +226,25 @@ impl Dashboard {
         let Some(scan) = &self.scan else { return };
         let is_finished = scan.is_finished();
         for event in scan.poll() {
-            self.update(event);
+            self.apply_event(event);
         }
         if let Some(scan) = self.scan.take_if(|_| is_finished) {
             scan.finish(&self.messages);
         }
     }
 
-    /// Cancels what the operator asked for. The automatic check stops only if the operator stopped it by name.
+    /// Cancels the scan or plan that the operator asked for. The check stops only on the operator's stop command.
     pub(super) fn cancel_plan(&mut self) {
         if let Some(scan) = &self.scan {
             scan.cancel();
         }
-        if self.requested.take().is_some() | self.planning.take().is_some() {
-            self.update(Event::PlanCancelled);
+        let had_scan_request = self.requested_scan.take().is_some();
+        let was_planning = self.plan_worker.take().is_some();
+        if had_scan_request || was_planning {
+            self.apply_event(Event::PlanCancelled);
         }
         self.cancel_waiting_request();
-        if self.is_check_scanning() && self.state.world.running().is_some_and(|work| work.stopping) {
+        if self.is_check_scanning() && self.state.world.running_work().is_some_and(|work| work.is_stopping) {
             self.stop_check();
         }
     }
@@ -245,23 +252,23 @@ impl Dashboard {
     pub(super) fn answer_query(&mut self, query: Query) {
         match query {
             Query::Records { id, partition, anchor, grain } => {
-                let open = self.opener(partition);
+                let open = self.records_opener(partition);
                 let task = WorkerHandle::default();
                 let stop = Arc::clone(&task.0);
-                self.reading = Some(task);
+                self.record_reader = Some(task);
                 self.messages.spawn_event(move || {
                     let window = open().map(|records| records.window(&anchor, grain, &stop).map(Arc::new));
-                    Event::Answered(QueryAnswer::Records(id, window.map_err(|error| error_text(&error))))
+                    Event::QueryAnswered(QueryAnswer::Records(id, window.map_err(|error| error_text(&error))))
                 });
             }
-            Query::StopReading => self.reading = None,
-            Query::Keys { id, log, is_stopped } => self.read_keys(id, &log, is_stopped),
-            Query::StopKeys => self.key_reading = None,
-            Query::Commits(dir) => self.read_commits(dir),
+            Query::CancelRecords => self.record_reader = None,
+            Query::RecordKeys { id, partition: log, is_broker_down } => self.read_keys(id, &log, is_broker_down),
+            Query::CancelRecordKeys => self.key_reader = None,
+            Query::GroupCommits(dir) => self.read_commits(dir),
             Query::Export(partition, from, file) => {
                 let dirs = self.state.world.logs.dirs.iter();
                 let log_dirs: Vec<_> = dirs.map(|dir| dir.path.clone()).collect();
-                let open = self.opener(partition);
+                let open = self.records_opener(partition);
                 self.messages.spawn(move |messages| {
                     match open().and_then(|records| records.export(from, &file, &log_dirs)) {
                         Ok(text) => messages.notify(NoticeLevel::Note, text),
@@ -269,59 +276,60 @@ impl Dashboard {
                     }
                 });
             }
-            Query::OfferService(id, action) => self.offer_service(id, action),
+            Query::PrepareService(id, action) => self.offer_service(id, action),
             Query::RunService(order) => self.run_service(order),
             Query::UseBrokerLogin => self.use_broker_login(),
             Query::Report(report) => self.run_report(report),
-            Query::Copy(text) => terminal::copy(&text),
+            Query::CopyToClipboard(text) => terminal::copy_to_clipboard(&text),
         }
     }
 
-    fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
+    fn records_opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
         let context = Arc::clone(&self.context);
         let is_stopped = self.is_broker_down();
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
     }
 
-    fn read_keys(&mut self, id: u64, (log_dir, name): &LogKey, is_stopped: bool) {
+    fn read_keys(&mut self, id: u64, (log_dir, name): &PartitionDirKey, is_stopped: bool) {
         let mut logs = self.state.world.retention.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts);
         let Some(log) = logs.find(|log| log.log_dir == *log_dir && log.dir_name == *name).cloned() else {
             let result = Err("the partition is gone".to_owned());
-            return self.update(Event::Answered(QueryAnswer::Keys(id, result)));
+            return self.apply_event(Event::QueryAnswered(QueryAnswer::RecordKeys(id, result)));
         };
         let task = WorkerHandle::default();
         let stop = Arc::clone(&task.0);
-        self.key_reading = Some(task);
+        self.key_reader = Some(task);
         let context = Arc::clone(&self.context);
         self.messages.spawn(move |messages| {
-            let shown = AtomicU64::new(0);
+            let last_percent = AtomicU64::new(0);
             let show = |percent| {
-                if shown.swap(percent, Ordering::Relaxed) != percent {
-                    messages.emit(Event::Answered(QueryAnswer::KeysProgress { id, percent }));
+                if last_percent.swap(percent, Ordering::Relaxed) != percent {
+                    messages.emit(Event::QueryAnswered(QueryAnswer::RecordKeysProgress { id, percent }));
                 }
             };
             let keys = KeyReader::new(&context, is_stopped, stop).read(&log, &show);
-            messages.emit(Event::Answered(QueryAnswer::Keys(id, keys.map_err(|error| error.to_string()))));
+            messages.emit(Event::QueryAnswered(QueryAnswer::RecordKeys(id, keys.map_err(|error| error.to_string()))));
         });
     }
 
     fn read_commits(&self, dir: PartitionDir) {
-        let Some((opened, partition)) = self.opened(self.is_snapshot_current()).zip(dir.partition()) else {
+        let Some((opened, partition)) = self.opened_broker(self.is_snapshot_current()).zip(dir.partition()) else {
             return;
         };
         let context = with_current_time(&self.context);
         self.messages.spawn_event(move || {
-            let host = opened.for_pane(&context);
-            let (mut commits, _) = commits_within(&context, &host, std::slice::from_ref(&partition), CommitReach::All);
+            let host = opened.host_for_pane(&context);
+            let (mut commits, _) =
+                group_commits_within(&context, &host, std::slice::from_ref(&partition), CommitReadExtent::All);
             let groups = commits.committed.remove(&partition).unwrap_or_default();
-            Event::Answered(QueryAnswer::Commits(dir, groups))
+            Event::QueryAnswered(QueryAnswer::GroupCommits(dir, groups))
         });
     }
 
     /// Runs the command in a process of its own, so that both front ends show the same text.
     fn run_report(&self, report: ReportCommand) {
         let options = match &self.host {
-            Some(host) => global_arguments(&naming_the_broker(&self.context, host)),
+            Some(host) => global_arguments(&context_selecting_broker(&self.context, host)),
             None => global_arguments(&self.context),
         };
         self.messages.spawn_event(move || {
@@ -337,49 +345,51 @@ impl Dashboard {
                 let note = format!("The first {hidden} lines are hidden. To see all, run: krescue {command}");
                 lines.splice(..hidden, [note]);
             }
-            Event::Answered(QueryAnswer::Report(report, lines))
+            Event::QueryAnswered(QueryAnswer::Report(report, lines))
         });
     }
 
-    /// Performs the I/O of a route. A *limit* is a retention setting that is stored until the broker can take it.
-    pub(super) fn run_route_task(&mut self, task: RouteTask) {
+    /// Performs the I/O of a route. A *limit* is a retention setting that is stored until the broker has started.
+    pub(super) fn run_route_task(&mut self, task: RouteEffect) {
         let context = with_current_time(&self.context);
         match task {
-            RouteTask::CheckIfIdle => self.check_running_broker(),
-            RouteTask::CheckAgain => self.check_for_route(),
-            RouteTask::Preview => {
-                let Some(host) = self.host.as_ref().map(|host| host.at(&context, HostAccess::DASHBOARD)) else {
+            RouteEffect::CheckIfIdle => self.check_running_broker(),
+            RouteEffect::CheckAgain => self.check_for_route(),
+            RouteEffect::Preview => {
+                let Some(host) = self.host.as_ref().map(|host| host.with_context(&context, HostAccess::DASHBOARD))
+                else {
                     return;
                 };
-                let spared = self.state.view.route.spared.clone();
+                let spared = self.state.view.route.spared_topics.clone();
                 self.spawn_route_event(move || {
                     RouteEvent::Previewed(outline_after_stop(&host, spared).map_err(|error| error_text(&error)))
                 });
             }
-            RouteTask::PlanOffline(step, consent) => self.plan_step(*step, *consent),
-            RouteTask::PlanChange { step, consent, request } => {
+            RouteEffect::PlanOffline(step, consent) => self.plan_step(*step, *consent),
+            RouteEffect::PlanChange { step, consent, request } => {
                 let Some(host) = self.host.clone() else { return };
-                self.spawn_route_event(move || plan_change(&context, &host, &request, &step, &consent));
+                self.spawn_route_event(move || plan_admin_step(&context, &host, &request, &step, &consent));
             }
-            RouteTask::Service(action, verdict) => {
-                let is_serving = !self.is_broker_down() && !self.state.must_stop();
+            RouteEffect::RunService(action, verdict) => {
+                let is_serving = !self.is_broker_down() && !self.state.must_stop_broker();
                 let Some(host) = self.host.clone() else { return };
-                self.spawn_route_event(move || run_service(&context, &host, action, verdict, is_serving));
+                self.spawn_route_event(move || run_service_step(&context, &host, action, verdict, is_serving));
             }
-            RouteTask::KeepLimits(limits) => {
+            RouteEffect::StoreLimits(limits) => {
                 let kept = self.host.as_ref().map(|host| pending_limits::keep(&context, host, &limits));
-                self.warn_about(kept, "Cannot keep the limit for after the start.");
+                self.warn_on_error(kept, "Cannot keep the limit for after the start.");
             }
-            RouteTask::ForgetLimits(topics) => {
-                let host = if context.forbidden().is_none() { self.host.as_ref() } else { None };
+            RouteEffect::ForgetLimits(topics) => {
+                let host = if context.read_only_reason().is_none() { self.host.as_ref() } else { None };
                 let forgotten = host.map(|host| {
                     topics.iter().try_for_each(|topic| pending_limits::forget(&context, host, topic).map(drop))
                 });
-                self.warn_about(forgotten, "Cannot drop the limit for after the start.");
+                self.warn_on_error(forgotten, "Cannot drop the limit for after the start.");
             }
-            RouteTask::Save(record) => self.save_run(record.as_ref()),
-            RouteTask::StayOpen => {
-                if let Some(Err(error)) = Pod::of_session().map(Pod::keep_dashboard) {
+            RouteEffect::SaveRun(record) => self.save_run(record.as_ref()),
+            // In a pod, `kubectl krescue` would replace the dashboard once the broker runs, and so lose the run.
+            RouteEffect::StayOpen => {
+                if let Some(Err(error)) = Pod::current().map(Pod::keep_dashboard_open) {
                     tracing::warn!(target: "krescue", %error, "Cannot tell the plugin to leave this dashboard open.");
                 }
             }
@@ -390,17 +400,18 @@ impl Dashboard {
         self.messages.spawn_event(move || Event::Route(make()));
     }
 
-    fn warn_about(&mut self, result: Option<Result<(), OpError>>, what: &str) {
+    fn warn_on_error(&mut self, result: Option<Result<(), OpError>>, what: &str) {
         if let Some(Err(error)) = result {
             self.notify(NoticeLevel::Warn, format!("{what} {}", error_text(&error)));
         }
     }
 
+    /// Repeats the automatic preflight, so that the next step of a route rests on the present state of the host.
     fn check_for_route(&mut self) {
         if self.is_broker_down() {
-            self.update(Event::RecheckDue);
+            self.apply_event(Event::RecheckDue);
             self.stop_check();
-            self.update(Event::CheckStarted);
+            self.apply_event(Event::CheckStarted);
             self.start_inspection(InspectionPurpose::Again);
         } else {
             self.discard_check_result();
@@ -409,17 +420,18 @@ impl Dashboard {
     }
 
     fn plan_step(&mut self, step: OutlineStep, consent: Consent) {
-        let (Some(opened), Some(advised)) = (self.opened(self.is_snapshot_current()), &self.check.advised) else {
+        let (Some(broker), Some(advised)) = (self.opened_broker(self.is_snapshot_current()), &self.check.advised_step)
+        else {
             let cause = "the step is out of date".to_owned();
-            return self.update(Event::Route(RouteEvent::Ended(RouteRunEnd::Failed(cause))));
+            return self.apply_event(Event::Route(RouteEvent::Ended(RouteRunEnd::Failed(cause))));
         };
-        let (context, request) = self.for_session(advised.step.clone());
-        let work = StepPlanner { context, request, opened, scan: self.check.scanned.clone(), step, consent };
-        self.spawn_route_event(move || work.run());
+        let (context, request) = self.adapt_step_to_session(advised.request_step.clone());
+        let planner = StepPlanner { context, request, broker, scan: self.check.last_scan.clone(), step, consent };
+        self.spawn_route_event(move || planner.run());
     }
 
     pub(super) fn configured_log_dirs(&self) -> Vec<PathBuf> {
-        self.candidate().map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
+        self.chosen_candidate().map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
     }
 
     /// Stores that a run is under way, or with `None` that it has ended. If the session has left a full state dir, the
@@ -429,7 +441,7 @@ impl Dashboard {
         let dirs = self.configured_log_dirs();
         for state_dir in state_dirs.into_iter().flatten().collect::<std::collections::BTreeSet<_>>() {
             let store = pending_limits::store_in(&state_dir);
-            let saved = record.map_or_else(|| store.end_run(&dirs), |record| store.keep_run(&dirs, record));
+            let saved = record.map_or_else(|| store.end_run(&dirs), |record| store.save_run(&dirs, record));
             if let Err(error) = saved {
                 tracing::debug!(target: "krescue", "Cannot store that a run is under way: {}", error.sentence());
             }
@@ -437,30 +449,31 @@ impl Dashboard {
     }
 
     /// Checks whether a run was left unfinished, or a limit waits. A running broker is then checked often.
-    pub(super) fn has_route_left(&self, host: &Host) -> bool {
-        self.state.view.route.end.as_ref().is_some_and(|end| *end != RouteRunEnd::Finished)
+    pub(super) fn has_unfinished_route(&self, host: &Host) -> bool {
+        self.state.view.route.last_run_end.as_ref().is_some_and(|end| *end != RouteRunEnd::Finished)
             || pending_limits::limits(&self.context, host).is_ok_and(|limits| !limits.is_empty())
     }
 
-    /// Shows the run that an earlier dashboard has left unfinished.
-    pub(super) fn find_run(&mut self) {
+    pub(super) fn show_unfinished_run(&mut self) {
         let Some(state_dir) = self.context.settings.state_dir.as_ref().map(|dir| dir.value.clone()) else { return };
-        let record = pending_limits::store_in(&state_dir).run(&self.configured_log_dirs());
+        let record = pending_limits::store_in(&state_dir).unfinished_run(&self.configured_log_dirs());
         let Some(record) = record.filter(|record| now().0 - record.at < UNFINISHED_RUN_MS) else { return };
-        self.update(Event::Route(RouteEvent::Found(record)));
+        self.apply_event(Event::Route(RouteEvent::UnfinishedRunFound(record)));
     }
 
+    /// Finds the command that starts or stops the broker, and what speaks against running it, for the confirmation.
     fn offer_service(&mut self, id: u64, action: ServiceAction) {
-        self.with_broker(self.host.clone(), move |context, host| {
+        self.spawn_service_task(self.host.clone(), move |context, host| {
             let command = host.as_ref().ok().and_then(|host| control::command(host, action));
             let kills_entry_script = host.as_ref().is_ok_and(|host| host.launch.engine_container().is_some());
             let checked = host.and_then(|host| control::check(context, &host, action));
             let refusal = checked.err().map(|error| error_text(&error));
-            ServiceEvent::Offered(id, ServiceOffer { command, kills_entry_script, refusal })
+            ServiceEvent::Prepared(id, ServiceOffer { command, kills_entry_script, refusal })
         });
         if action == ServiceAction::Stop {
             // The replicas that are in sync may have changed since the dashboard inspected the broker.
-            self.with_broker(None, move |context, host| {
+            self.spawn_service_task(None, move |context, host| {
+                // `None` keeps the stop timeout of the broker's unit.
                 let report = match host {
                     Ok(host) => check_shutdown(context, &host, None),
                     Err(error) => {
@@ -472,23 +485,23 @@ impl Dashboard {
         }
     }
 
-    fn run_service(&self, order: ServiceOrder) {
-        self.with_broker(self.host.clone(), move |context, host| {
+    fn run_service(&self, order: ConfirmedServiceAction) {
+        self.spawn_service_task(self.host.clone(), move |context, host| {
             let result = host.and_then(|host| control::run(context, &host, &order));
             ServiceEvent::Ended(order, result.map_err(|error| error_text(&error)))
         });
     }
 
-    /// Runs `work` in a thread, with the `known` inspection or else a new one.
-    fn with_broker(
+    /// Runs `work` in a thread, with the `inspected` host, or else with the broker opened again.
+    fn spawn_service_task(
         &self,
-        known: Option<Arc<Host>>,
+        inspected: Option<Arc<Host>>,
         work: impl FnOnce(&Context, Result<Arc<Host>, OpError>) -> ServiceEvent + Send + 'static,
     ) {
         let context = with_current_time(&self.context);
-        let candidate = self.candidate().cloned();
+        let candidate = self.chosen_candidate().cloned();
         self.messages.spawn_event(move || {
-            let host = known.map_or_else(|| inspect_for_service(&context, candidate), Ok);
+            let host = inspected.map_or_else(|| inspect_for_service(&context, candidate), Ok);
             Event::Service(work(&context, host))
         });
     }
@@ -496,7 +509,7 @@ impl Dashboard {
 
 /// Returns the state dir that keeps the record of a run. A read-only session has none.
 fn state_dir_for_run(context: &Arc<Context>) -> Option<PathBuf> {
-    if context.forbidden().is_some() {
+    if context.read_only_reason().is_some() {
         return None;
     }
     context.settings.state_dir.as_ref().map(|dir| dir.value.clone())

@@ -26,16 +26,16 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use super::Wake;
+use super::WakeReason;
 
 /// Reports buttons and the wheel. crossterm's own command also reports every movement.
 const MOUSE_ON: &str = "\x1b[?1000h\x1b[?1006h";
 const MOUSE_OFF: &str = "\x1b[?1006l\x1b[?1000l";
 
 /// The thread that opened the screen, while the terminal is in raw mode.
-static TAKEN: Mutex<Option<ThreadId>> = Mutex::new(None);
+static SCREEN_OWNER: Mutex<Option<ThreadId>> = Mutex::new(None);
 
-/// crossterm spins on a terminal that has hung up, so it gets no more than this for one wait. It also spins
+/// The longest wait for a key. crossterm spins on a terminal that has hung up until the wait ends. It also spins
 /// through the last millisecond of each wait, so short ones are costly.
 const KEY_WAIT: Duration = Duration::from_secs(2);
 
@@ -55,16 +55,14 @@ impl Screen {
         }
         restore_on_panic();
         enable_raw_mode()?;
-        *TAKEN.lock().unwrap_or_else(PoisonError::into_inner) = Some(std::thread::current().id());
-        // Create the guard first, so that an error below also restores the terminal.
-        let guard = Restore;
-        execute!(io::stdout(), EnterAlternateScreen, Hide)?;
-        let terminal = Terminal::new(CrosstermBackend::new(io::stdout()))?;
-        std::mem::forget(guard);
+        *SCREEN_OWNER.lock().unwrap_or_else(PoisonError::into_inner) = Some(std::thread::current().id());
+        let entered = execute!(io::stdout(), EnterAlternateScreen, Hide);
+        let terminal = entered.and_then(|()| Terminal::new(CrosstermBackend::new(io::stdout())));
+        let terminal = terminal.inspect_err(|_| restore())?;
         Ok(Self { terminal: ManuallyDrop::new(terminal), uses_mouse: false })
     }
 
-    /// Takes the mouse, or leaves it to the terminal.
+    /// Receives mouse events, or leaves the mouse to the terminal so that it can select text.
     pub(crate) fn use_mouse(&mut self, uses: bool) -> io::Result<()> {
         if std::mem::replace(&mut self.uses_mouse, uses) == uses {
             return Ok(());
@@ -83,24 +81,15 @@ impl Drop for Screen {
     }
 }
 
-/// Restores the terminal when it is dropped.
-struct Restore;
-
-impl Drop for Restore {
-    fn drop(&mut self) {
-        restore();
-    }
-}
-
 /// Asks the terminal to put `text` on the clipboard, with OSC 52. A terminal that cannot does not say so.
-pub(crate) fn copy(text: &str) {
+pub(crate) fn copy_to_clipboard(text: &str) {
     let mut out = io::stdout();
     let _ = write!(out, "\x1b]52;c;{}\x07", STANDARD.encode(text)).and_then(|()| out.flush());
 }
 
 /// Leaves the alternate screen and raw mode. It does nothing if the terminal is already restored.
 fn restore() {
-    let taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner).take();
+    let taken = SCREEN_OWNER.lock().unwrap_or_else(PoisonError::into_inner).take();
     if taken.is_some() {
         // Errors are ignored: a disconnected terminal cannot show them. Clearing removes stale content from a terminal
         // that was resized.
@@ -115,15 +104,15 @@ fn restore() {
 fn restore_on_panic() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let before = std::panic::take_hook();
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
-            let owner = *TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
+            let owner = *SCREEN_OWNER.lock().unwrap_or_else(PoisonError::into_inner);
             if owner.is_some_and(|owner| owner != std::thread::current().id()) {
                 tracing::error!(target: "krescue", "a thread died: {panic}");
                 return;
             }
             restore();
-            before(panic);
+            previous_hook(panic);
         }));
     });
 }
@@ -131,7 +120,6 @@ fn restore_on_panic() {
 #[derive(Debug)]
 pub(crate) enum TerminalInput {
     Key(KeyEvent),
-    /// A button or the wheel of the mouse was used.
     Mouse(MouseEvent),
     Resized,
     Gone,
@@ -159,8 +147,8 @@ fn read_keys(to: &UnboundedSender<TerminalInput>) {
             Ok(_) => continue,
             Err(_) => TerminalInput::Gone,
         };
-        let last = matches!(input, TerminalInput::Gone);
-        if to.send(input).is_err() || last {
+        let is_gone = matches!(input, TerminalInput::Gone);
+        if to.send(input).is_err() || is_gone {
             return;
         }
     }
@@ -201,12 +189,12 @@ impl Signals {
         })
     }
 
-    pub(super) async fn recv(&mut self) -> Wake {
+    pub(super) async fn recv(&mut self) -> WakeReason {
         tokio::select! {
-            _ = self.resize.recv() => Wake::Resize,
-            _ = self.terminate.recv() => Wake::End,
-            _ = self.hang_up.recv() => Wake::End,
-            _ = self.interrupt.recv() => Wake::End,
+            _ = self.resize.recv() => WakeReason::Resize,
+            _ = self.terminate.recv() => WakeReason::Terminate,
+            _ = self.hang_up.recv() => WakeReason::Terminate,
+            _ = self.interrupt.recv() => WakeReason::Terminate,
         }
     }
 }

@@ -5,16 +5,16 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget as _;
 
-use super::mentions::first_key;
+use super::mentions::first_mentioned_key;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::drawn::ClickTarget;
-use crate::dashboard::kit::view::{KeyHint, NEXT_STEP, Prose, Theme, clickable_keys, key_lines, with_keys};
+use crate::dashboard::kit::view::{KeyHint, NEXT_STEP, Prose, Theme, highlight_keys, key_lines, mark_keys_clickable};
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::verdict::HostVerdict;
 use crate::observe::server_log::StartupEnd;
 
 /// The keys that follow those of the pane as far as they fit, most useful first.
-const GLOBAL: [KeyHint; 8] = [
+const GLOBAL_HINTS: [KeyHint; 8] = [
     KeyHint::new("R", "Recover"),
     KeyHint::new("U", "Undo"),
     KeyHint::new("T", "Truncate"),
@@ -24,124 +24,133 @@ const GLOBAL: [KeyHint; 8] = [
     KeyHint::new("/", "Filter"),
     KeyHint::new(":", "Command"),
 ];
-/// The keys that end every footer.
-const ALWAYS: [KeyHint; 2] = [KeyHint::new("?", "Help"), KeyHint::new("q", "Quit")];
+const FINAL_HINTS: [KeyHint; 2] = [KeyHint::new("?", "Help"), KeyHint::new("q", "Quit")];
 
-/// Returns the text above the keys: the newest notice, and the hint.
-pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
+/// Returns the text above the keys: the newest notice, and a suggestion of what to try.
+pub(crate) fn notice_and_hint(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     let view = &state.view;
-    let is_pane_in_front = view.overlays.is_empty() && view.viewer.is_none();
+    let is_pane_in_front = view.overlays.is_empty() && view.record_viewer.is_none();
     // `hint` describes the host as it was when the dashboard opened, so a finished job replaces it.
-    let hint = match state.world.ended {
+    let hint = match state.world.finished_job {
         None if view.notice.is_some() => None,
         None => view.hint.as_ref(),
         Some(_) => view.hint_after_job.as_ref(),
     };
-    let clickable = |text: &mut Prose, shown: &str| {
-        if let Some(key) = first_key(shown) {
+    let make_clickable = |text: &mut Prose, sentence: &str| {
+        if let Some(key) = first_mentioned_key(sentence) {
             text.clickable(ClickTarget::Key(key));
         }
     };
     if let Some(notice) = &view.notice {
-        clickable(text.text(&notice.text, theme.level(notice.level)), &notice.text);
+        make_clickable(text.text(&notice.text, theme.notice_level(notice.level)), &notice.text);
     }
     if is_pane_in_front && let Some(hint) = hint {
         let mark = Span::styled("▸ ", theme.marked);
-        clickable(text.hanging(vec![mark], with_keys(hint, theme)), hint);
+        make_clickable(text.hanging(vec![mark], highlight_keys(hint, theme)), hint);
     }
     text
 }
 
-/// Draws one line of key hints: the pane's own, then the global ones that apply now, then `ALWAYS`. Hints before
-/// `ALWAYS` are dropped from the end until the line fits. An open dialog shows its own keys instead.
-pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, area: Rect, buf: &mut Buffer) {
+/// Draws one line of key hints, which ends with `FINAL_HINTS`. The hints before those are dropped from the end until
+/// the line fits. An open dialog shows its own keys instead.
+pub(crate) fn render_keys(state: &State, pane_hints: &[KeyHint], theme: &Theme, area: Rect, buf: &mut Buffer) {
     if !state.view.overlays.is_empty() {
         return;
     }
-    let viewer = state.view.viewer.as_ref();
-    if viewer.is_some_and(|viewer| viewer.input.is_some()) {
-        for line in key_lines(of_pane, area.width, theme).into_iter().take(1) {
-            clickable_keys(&line, area);
-            line.render(area, buf);
-        }
-        return;
-    }
-    let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
-    let mut optional = of_pane.to_vec();
-    optional.extend(GLOBAL.into_iter().filter(is_new));
-    if state.can_start_and_stop() {
-        let last_stop = state.shown().logs.report().and_then(|report| report.last_stop.as_ref());
-        // While the next step is a repair, the key that starts or stops the broker goes after the repair keys.
-        let after_repairs = optional.iter().rposition(|hint| matches!(hint.key, "T" | "W" | "F")).map(|at| at + 1);
-        let place = match after_repairs {
-            Some(place) if HostVerdict::of(state).key == Some('R') => place.max(of_pane.len()),
-            _ => of_pane.len(),
+    // While the operator types in the record viewer, the global keys are text.
+    let is_typing = state.view.record_viewer.as_ref().is_some_and(|viewer| viewer.input.is_some());
+    let lines = if is_typing {
+        key_lines(pane_hints, area.width, theme)
+    } else {
+        let optional = optional_hints(state, pane_hints);
+        let lines_with = |optional_count: usize| {
+            let hints: Vec<_> = optional.iter().take(optional_count).chain(&FINAL_HINTS).copied().collect();
+            key_lines(&hints, area.width, theme)
         };
-        let is_stopped = state.world.is_broker_down() && last_stop.is_none_or(|stop| !stop.series.is_restarting);
-        optional.insert(place, if is_stopped { KeyHint::new("B", "Start") } else { KeyHint::new("H", "Stop") });
-    }
-    if has_logged_failure(state) && state.view.pane != PaneId::KafkaLog {
-        optional.insert(0, KeyHint::new("8", "Kafka's error"));
-    }
-    optional.retain(|hint| can_apply(state, hint.key));
-    let advice = state.shown().logs.advice();
-    // If the recommended step is a plan other than a recovery, R is labelled "Next step" instead of "Recover".
-    if advice.is_some_and(|advice| advice.opens().is_some() && !advice.is_recovery) {
-        for hint in optional.iter_mut().filter(|hint| hint.key == NEXT_STEP.key) {
-            *hint = NEXT_STEP;
-        }
-    }
-    let layout = |count: usize| {
-        let hints: Vec<_> = optional.iter().take(count).chain(&ALWAYS).copied().collect();
-        key_lines(&hints, area.width, theme)
+        (0..=optional.len()).rev().map(lines_with).find(|lines| lines.len() == 1).unwrap_or_default()
     };
-    let mut layouts = (0..=optional.len()).rev().map(layout);
-    if let Some(line) = layouts.find(|lines| lines.len() == 1).and_then(|mut lines| lines.pop()) {
-        clickable_keys(&line, area);
+    if let Some(line) = lines.into_iter().next() {
+        mark_keys_clickable(&line, area);
         line.render(area, buf);
     }
-    if state.session.is_armed() {
+    if !is_typing && state.session.is_write_enabled() {
         buf.set_style(area, theme.armed);
     }
 }
 
+/// Returns the pane's hints and the global ones that apply now, most useful first.
+fn optional_hints(state: &State, pane_hints: &[KeyHint]) -> Vec<KeyHint> {
+    let is_new = |hint: &KeyHint| pane_hints.iter().all(|other| other.key != hint.key);
+    let mut hints = pane_hints.to_vec();
+    hints.extend(GLOBAL_HINTS.into_iter().filter(is_new));
+    if state.can_start_and_stop() {
+        // While the next step is a repair, the key that starts or stops the broker goes after the repair keys.
+        let position = match hints.iter().rposition(|hint| matches!(hint.key, "T" | "W" | "F")) {
+            Some(last_repair) if HostVerdict::from_state(state).step_key == Some('R') => {
+                pane_hints.len().max(last_repair + 1)
+            }
+            _ => pane_hints.len(),
+        };
+        let last_stop = state.world_on_screen().logs.report().and_then(|report| report.last_stop.as_ref());
+        let is_stopped = state.world.is_broker_down() && last_stop.is_none_or(|stop| !stop.series.is_restarting);
+        hints.insert(position, if is_stopped { KeyHint::new("B", "Start") } else { KeyHint::new("H", "Stop") });
+    }
+    if has_logged_failure(state) && state.view.pane != PaneId::KafkaLog {
+        hints.insert(0, KeyHint::new("8", "Kafka's error"));
+    }
+    hints.retain(|hint| is_key_useful(state, hint.key));
+    // If the recommended step is a plan other than a recovery, R is labelled "Next step" instead of "Recover".
+    if state
+        .world_on_screen()
+        .logs
+        .advice()
+        .is_some_and(|advice| advice.step_to_open().is_some() && !advice.is_recovery)
+    {
+        for hint in hints.iter_mut().filter(|hint| hint.key == NEXT_STEP.key) {
+            *hint = NEXT_STEP;
+        }
+    }
+    hints
+}
+
 /// Checks whether the footer should show `key`. A hidden key still works, and then explains why it does not apply.
-fn can_apply(state: &State, key: &str) -> bool {
+fn is_key_useful(state: &State, key: &str) -> bool {
     let world = &state.world;
     let pane = state.view.pane;
-    let is_live = state.setup.subject == ScreenSource::Host;
-    let is_host = is_live && world.broker.is_some();
-    let is_stopped = is_host && world.is_broker_down();
+    let is_real_host = state.setup.source == ScreenSource::Host;
+    let has_local_broker = is_real_host && world.broker.is_some();
+    let is_stopped = has_local_broker && world.is_broker_down();
     let advice = world.logs.advice();
     match key {
         "R" => {
-            is_stopped && advice.is_none_or(|advice| !advice.repairs.is_empty())
-                || is_live && advice.is_some_and(|advice| advice.opens().is_some())
-                || HostVerdict::of(state).key == Some('R')
+            let may_need_recovery = is_stopped && advice.is_none_or(|advice| !advice.repairs.is_empty());
+            let has_step_to_open = is_real_host && advice.is_some_and(|advice| advice.step_to_open().is_some());
+            may_need_recovery || has_step_to_open || HostVerdict::from_state(state).step_key == Some('R')
         }
         "T" | "W" if world.logs.node_kind.is_controller() => false,
         "T" => is_stopped,
         "U" => {
-            let has_backup = world.ended.as_ref().is_some_and(|job| job.quarantine.is_some());
-            is_stopped && has_backup || is_live && !world.changes.all.is_empty()
+            let has_backup = world.finished_job.as_ref().is_some_and(|job| job.quarantine.is_some());
+            is_stopped && has_backup || is_real_host && !world.active_changes.all.is_empty()
         }
-        "V" | "W" | "F" => is_host,
-        "x" => is_live,
-        "/" => pane != PaneId::Log || state.view.viewer.is_some(),
+        "V" | "W" | "F" => has_local_broker,
+        "x" => is_real_host,
+        "/" => pane != PaneId::Log || state.view.record_viewer.is_some(),
         _ => true,
     }
 }
 
-/// Checks whether the broker's last run or startup has ended with an error that still matters.
+/// Checks whether the broker's last run or startup has ended with an error that still matters. A recording has no
+/// check, and no server log to show.
 fn has_logged_failure(state: &State) -> bool {
-    let world = state.shown();
+    let world = state.world_on_screen();
     let last_stop = world.logs.last_stop();
     if !world.logs.has_check() || last_stop.is_some_and(|stop| stop.is_cause_gone) {
         return false;
     }
-    let is_down = world.is_broker_down();
+    let is_out_of_service = world.is_broker_down() || world.logs.crash_loop().is_some();
     let has_died =
         world.startup.as_ref().is_some_and(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
-    has_died || (is_down || world.logs.crash_loop().is_some()) && last_stop.is_some_and(|stop| stop.is_error)
+    has_died || is_out_of_service && last_stop.is_some_and(|stop| stop.is_error)
 }

@@ -14,22 +14,21 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Clear, Widget as _};
 
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::canvas::fill;
-use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
+use crate::dashboard::kit::view::canvas::style_row;
+use crate::dashboard::kit::view::drawn::{ClickTarget, mark_clickable};
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Prose, Theme, cells, with_keys};
+use crate::dashboard::kit::view::{Prose, Theme, cells, highlight_keys};
 use crate::dashboard::panes::controller::pane_title;
 use crate::dashboard::state::session::BrokerLogin;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::verdict::HostVerdict;
-use crate::dashboard::verdict::host::broker_state;
+use crate::dashboard::verdict::host::broker_state_label;
 use crate::dashboard::verdict::reporting::VERDICT_KEY;
 use crate::dashboard::verdict::wording::with_dir_labels;
 use crate::present::text;
 
 /// A host name is shortened to this before the parts beside it are dropped.
 const HOST_WIDTH: u16 = 24;
-/// The user name of the broker's login is shortened to this many columns.
 const LOGIN_WIDTH: u16 = 18;
 
 /// The banner has 3 rows of 78 columns on an 80-column screen. A narrower screen gets more rows for the same text.
@@ -37,53 +36,54 @@ const BANNER_ROWS: u16 = 3;
 const BANNER_COLUMNS: u16 = 78;
 
 /// A part of the title line. On a narrow screen the highest `drop_order` is dropped first, and 0 never.
-struct Part {
+struct TitlePart {
     span: Span<'static>,
     drop_order: u8,
 }
 
-fn part(text: impl Into<String>, style: ratatui::style::Style, drop_order: u8) -> Part {
-    let span = Span::styled(text.into(), style);
-    Part { span, drop_order }
+const MAX_DROP_ORDER: u8 = 5;
+
+fn part(text: impl Into<String>, style: ratatui::style::Style, drop_order: u8) -> TitlePart {
+    TitlePart { span: Span::styled(text.into(), style), drop_order }
 }
 
 /// Draws the first line: the broker on the left, the mode and the clock on the right.
 pub(crate) fn render_title(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let left = identity(state, theme, area.width);
-    let right = mode(state, theme, area.width);
-    let line = |parts: &[Part], keep: u8| -> Line<'static> {
-        let kept = parts.iter().filter(|part| part.drop_order <= keep);
+    let left = broker_parts(state, theme, area.width);
+    let right = mode_parts(state, theme, area.width);
+    let line = |parts: &[TitlePart], max_order: u8| -> Line<'static> {
+        let kept = parts.iter().filter(|part| part.drop_order <= max_order);
         let spaced = kept.flat_map(|part| [Span::raw(" "), part.span.clone(), Span::raw(" ")]);
         spaced.collect()
     };
-    let fits = |&keep: &u8| cells(line(&left, keep).width() + line(&right, keep).width()) <= area.width;
-    let keep = (0..=5).rev().find(fits).unwrap_or(0);
-    line(&left, keep).render(area, buf);
-    line(&right, keep).right_aligned().render(area, buf);
-    if state.session.is_armed() {
-        fill(buf, area, 0, theme.armed);
+    let fits = |&max_order: &u8| cells(line(&left, max_order).width() + line(&right, max_order).width()) <= area.width;
+    let max_order = (0..=MAX_DROP_ORDER).rev().find(fits).unwrap_or(0);
+    line(&left, max_order).render(area, buf);
+    line(&right, max_order).right_aligned().render(area, buf);
+    if state.session.is_write_enabled() {
+        style_row(buf, area, 0, theme.armed);
     }
 }
 
-fn identity(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
-    let host = cut_middle(&state.setup.host, HOST_WIDTH.max(width / 4));
+fn broker_parts(state: &State, theme: &Theme, width: u16) -> Vec<TitlePart> {
+    let host = cut_middle(&state.setup.host_name, HOST_WIDTH.max(width / 4));
     let mut parts = vec![part("krescue", theme.key.patch(theme.title), 3)];
-    let broker = state.shown().broker.as_ref();
+    let broker = state.world_on_screen().broker.as_ref();
     parts.push(match broker.and_then(|broker| broker.node_id) {
-        Some(id) => part(format!("{} {id} on {host}", state.shown().logs.node_kind.noun()), theme.title, 1),
+        Some(id) => part(format!("{} {id} on {host}", state.world_on_screen().logs.node_kind.noun()), theme.title, 1),
         None => part(host, theme.title, 1),
     });
     if let Some(broker) = broker {
         let guess = if broker.is_version_guessed { " (guess)" } else { "" };
         parts.push(part(format!("Kafka {}{guess}", broker.version), theme.text, 5));
     }
-    if let Some((label, urgency)) = broker_state(state) {
+    if let Some((label, urgency)) = broker_state_label(state) {
         parts.push(part(label, theme.urgency(urgency), 2));
     }
     parts
 }
 
-fn mode(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
+fn mode_parts(state: &State, theme: &Theme, width: u16) -> Vec<TitlePart> {
     let clock = |at| text::clock(at, &state.setup.zone);
     let mut parts = Vec::new();
     if let Some(frozen) = &state.frozen {
@@ -96,11 +96,12 @@ fn mode(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
     if let BrokerLogin::InUse(name) = &state.view.broker_login {
         parts.push(part(format!("as {}", cut_middle(name, LOGIN_WIDTH.max(width / 5))), theme.warn, 0));
     }
-    parts.push(match state.session.forbidden() {
-        _ if state.setup.subject == ScreenSource::Recording => part("REPLAY", theme.busy, 0),
-        _ if state.session.is_armed() => part("WRITE ENABLED", theme.armed, 0),
-        Some(_) => part("READ-ONLY (locked)", theme.text, 0),
-        None => part("READ-ONLY", theme.text, 0),
+    parts.push(if state.setup.source == ScreenSource::Recording {
+        part("REPLAY", theme.busy, 0)
+    } else if state.session.is_write_enabled() {
+        part("WRITE ENABLED", theme.armed, 0)
+    } else {
+        part(if state.session.read_only_reason().is_some() { "READ-ONLY (locked)" } else { "READ-ONLY" }, theme.text, 0)
     });
     parts.push(part(clock(state.now), theme.text, 4));
     parts
@@ -139,22 +140,18 @@ impl Tab {
     }
 }
 
-fn tabs(state: &State) -> Vec<Tab> {
-    let tab = |pane| Tab { pane, title: pane_title(pane, state), is_in_front: pane == state.view.pane };
-    state.tabs().into_iter().map(tab).collect()
-}
-
 /// Draws the tabs. A narrow screen names only the pane in front.
 pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let tabs = tabs(state);
+    let tab = |pane| Tab { pane, title: pane_title(pane, state), is_in_front: pane == state.view.pane };
+    let tabs: Vec<Tab> = state.tabs().into_iter().map(tab).collect();
     let style_within = |width: u16| {
         let fits = |style: &TabStyle| cells(tabs.iter().map(|tab| tab.line(*style, theme).width()).sum()) <= width;
         [TabStyle::Spaced, TabStyle::Tight].into_iter().find(fits)
     };
-    // The banner may have put its key at the end of this row. It stays there unless the titles need that space.
+    // The banner may have put "D More" at the end of this row. It stays there unless the titles need that space.
     let blank = cells(area.positions().take_while(|at| buf.cell(*at).is_some_and(|cell| cell.symbol() == " ")).count());
-    let free = if blank < area.width { blank.saturating_sub(1) } else { blank };
-    let style = match (style_within(free), style_within(area.width)) {
+    let width_before_hint = if blank < area.width { blank.saturating_sub(1) } else { blank };
+    let style = match (style_within(width_before_hint), style_within(area.width)) {
         (Some(style), _) => style,
         (None, Some(style)) => {
             Clear.render(area, buf);
@@ -166,7 +163,7 @@ pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Bu
     for tab in tabs {
         let line = tab.line(style, theme);
         let place = Rect::new(x, area.y, cells(line.width()), 1).intersection(area);
-        clickable(place, ClickTarget::Act(Action::ShowPane(tab.pane)));
+        mark_clickable(place, ClickTarget::Action(Action::ShowPane(tab.pane)));
         line.render(place, buf);
         x = place.right();
     }
@@ -181,8 +178,8 @@ pub(crate) fn banner_rows(width: u16) -> u16 {
 pub(crate) struct Banner {
     reason: Prose,
     step: Prose,
-    /// The key that shows what is left out, if anything is.
-    more: Option<Line<'static>>,
+    /// The "D More" hint, if the banner leaves something out.
+    more_hint: Option<Line<'static>>,
 }
 
 impl Banner {
@@ -190,45 +187,42 @@ impl Banner {
     pub(crate) fn new(state: &State, theme: &Theme, screen: Rect) -> Self {
         let width = screen.width.max(1);
         let rows = banner_rows(width);
-        let short = |text: &str| with_short_names(&with_dir_labels(state.shown(), text), width);
-        let mut verdict = HostVerdict::of(state);
+        let shorten = |text: &str| with_short_names(&with_dir_labels(state.world_on_screen(), text), width);
+        let mut verdict = HostVerdict::from_state(state);
         // A step with the key R only opens a plan. Other steps may hold a command, which needs whole paths and names.
-        if verdict.key == Some('R') {
-            verdict.step = short(&verdict.step);
+        if verdict.step_key == Some('R') {
+            verdict.step_text = shorten(&verdict.step_text);
         }
-        let mut step = fit_step(&verdict, theme, (width, rows - 1));
-        if !verdict.aside.is_empty() {
-            let longer = HostVerdict { step: format!("{} {}", verdict.step, verdict.aside), ..verdict.clone() };
-            let longer = fit_step(&longer, theme, (width, u16::MAX));
-            if longer.height(width) == step.height(width) {
-                step = longer;
+        let mut step = fit_step(&verdict.step_text, verdict.step_key, theme, width, rows - 1);
+        if !verdict.step_remark.is_empty() {
+            let with_remark =
+                step_prose(&format!("{} {}", verdict.step_text, verdict.step_remark), verdict.step_key, theme);
+            if with_remark.height(width) == step.height(width) {
+                step = with_remark;
             }
         }
 
-        let rows = rows.saturating_sub(step.height(width)).max(1);
+        let reason_rows = rows.saturating_sub(step.height(width)).max(1);
         let badge = Span::styled(format!(" {} ", verdict.label), Theme::badge(theme.urgency(verdict.urgency)));
         let reason = |text: &str| {
             let mut prose = Prose::default();
             prose.line(vec![badge.clone(), Span::styled(format!(" {text}"), theme.title)]);
             prose
         };
-        let shown = fit_reason(&short(&verdict.brief), rows, |text| reason(text).height(width));
+        let fitted_reason = fit_reason(&shorten(&verdict.brief_reason), reason_rows, |text| reason(text).height(width));
         let label = if verdict.has_more_problems {
             Span::styled(" More problems", theme.danger)
         } else {
             Span::styled(" More", theme.text)
         };
         let key = Span::styled(VERDICT_KEY.to_string(), theme.key.patch(theme.title));
-        Self {
-            reason: reason(&shown),
-            step,
-            more: (verdict.has_more_problems || shown != verdict.reason()).then(|| Line::from(vec![key, label])),
-        }
+        let omits_something = verdict.has_more_problems || fitted_reason != verdict.full_reason();
+        Self { reason: reason(&fitted_reason), step, more_hint: omits_something.then(|| Line::from(vec![key, label])) }
     }
 
     /// Leaves only the verdict, because the keys of the step do not work in a dialog.
     pub(crate) fn without_keys(self) -> Self {
-        Self { step: Prose::default(), more: None, ..self }
+        Self { step: Prose::default(), more_hint: None, ..self }
     }
 
     pub(crate) fn height(&self, width: u16) -> u16 {
@@ -242,47 +236,49 @@ impl Banner {
     }
 
     /// Draws the "D More" hint at the right end of the first row with room: that of the reason, the step or the tabs.
-    pub(crate) fn render_more(&self, area: Rect, buf: &mut Buffer) {
-        let Some(more) = &self.more else { return };
+    pub(crate) fn render_more_hint(&self, area: Rect, buf: &mut Buffer) {
+        let Some(more) = &self.more_hint else { return };
         let width = cells(more.width() + 2).min(area.width);
         let height = self.height(area.width);
         let ends = [self.reason.height(area.width), height, height + 1];
         let places = ends.map(|end| Rect::new(area.right() - width, area.y + end - 1, width, 1).intersection(area));
         let is_blank = |place: &Rect| place.positions().all(|at| buf.cell(at).is_some_and(|cell| cell.symbol() == " "));
         if let Some(place) = places.into_iter().find(is_blank) {
-            clickable(place, ClickTarget::Key(KeyCode::Char(VERDICT_KEY)));
+            mark_clickable(place, ClickTarget::Key(KeyCode::Char(VERDICT_KEY)));
             more.clone().right_aligned().render(place, buf);
         }
     }
 }
 
 /// Returns the beginnings of `text` that end before a `separator`, longest first.
-fn beginnings<'a>(text: &'a str, separator: &'a str) -> impl Iterator<Item = &'a str> {
+fn prefixes_before<'a>(text: &'a str, separator: &'a str) -> impl Iterator<Item = &'a str> {
     text.rmatch_indices(separator).filter_map(move |(at, _)| text.get(..at))
+}
+
+/// Formats `text` as the `Next:` line. A click on it presses `key`, or else shows the whole verdict.
+fn step_prose(text: &str, key: Option<char>, theme: &Theme) -> Prose {
+    let mut prose = Prose::default();
+    prose.hanging(vec![Span::styled("Next: ", theme.title)], highlight_keys(text, theme));
+    prose.clickable(ClickTarget::Key(KeyCode::Char(key.unwrap_or(VERDICT_KEY))));
+    prose
 }
 
 /// Returns the `Next:` text in at most `rows` rows. A longer one ends at a sentence or a clause and points to the key
 /// that shows the rest. It is never cut elsewhere, because half a command could do harm.
-fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> Prose {
-    let text = verdict.step.as_str();
+fn fit_step(text: &str, key: Option<char>, theme: &Theme, width: u16, rows: u16) -> Prose {
     if text.is_empty() {
         return Prose::default();
     }
-    let step = |text: &str| {
-        let mut prose = Prose::default();
-        prose.hanging(vec![Span::styled("Next: ", theme.title)], with_keys(text, theme));
-        prose.clickable(ClickTarget::Key(KeyCode::Char(verdict.key.unwrap_or(VERDICT_KEY))));
-        prose
-    };
-    let opens_plan = verdict.key == Some('R');
-    let mut parts: Vec<_> = beginnings(text, ". ").chain(beginnings(text, ": ").last()).collect();
+    let step = |text: &str| step_prose(text, key, theme);
+    let opens_plan = key == Some('R');
+    let mut beginnings: Vec<_> = prefixes_before(text, ". ").chain(prefixes_before(text, ": ").last()).collect();
     // A clause about what the step deletes may be dropped too, because the plan that R opens repeats it.
     if opens_plan {
-        parts.extend(beginnings(text, ", which ").chain(beginnings(text, ", beyond which ")));
+        beginnings.extend(prefixes_before(text, ", which ").chain(prefixes_before(text, ", beyond which ")));
     }
-    let shortened = parts.into_iter().map(|part| step(&format!("{part}. Press {VERDICT_KEY} for the rest.")));
+    let shortened = beginnings.into_iter().map(|part| step(&format!("{part}. Press {VERDICT_KEY} for the rest.")));
     // The plan that the key opens repeats a remark in brackets.
-    let without_remark = if opens_plan && text.ends_with(").") { beginnings(text, " (").next() } else { None };
+    let without_remark = if opens_plan && text.ends_with(").") { prefixes_before(text, " (").next() } else { None };
     let fitting = std::iter::once(step(text))
         .chain(without_remark.map(|part| step(&format!("{part}."))))
         .chain(shortened)
@@ -295,15 +291,15 @@ fn fit_reason(text: &str, rows: u16, height: impl Fn(&str) -> u16) -> String {
     if height(text) <= rows {
         return text.to_owned();
     }
-    let mut sentences = beginnings(text, ". ").map(|beginning| format!("{beginning}."));
-    let mut words = beginnings(text, " ").map(|beginning| format!("{beginning} …"));
+    let mut sentences = prefixes_before(text, ". ").map(|beginning| format!("{beginning}."));
+    let mut words = prefixes_before(text, " ").map(|beginning| format!("{beginning} …"));
     sentences
         .find(|candidate| height(candidate) == rows)
         .or_else(|| words.find(|candidate| height(candidate) <= rows))
         .unwrap_or_default()
 }
 
-/// Shortens each name or path that would take much of a row of `width` cells.
+/// Shortens each name to two fifths of a row of `width` cells, and each path to three fifths.
 fn with_short_names(text: &str, width: u16) -> String {
     let shorten = |word: &str| {
         let (name, end) = word.split_at(word.trim_end_matches([' ', '.', ',', ':']).len());

@@ -15,7 +15,6 @@ pub(crate) trait Pane {
     /// Draws the pane with its frames. `area` may have any size.
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer);
 
-    /// Returns the action of a key, if the pane has one for it.
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action>;
 
     /// Returns all keys of the pane, for the help.
@@ -29,19 +28,18 @@ pub(crate) trait Pane {
 
 /// The lines that a summary needs inside its frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Height {
-    /// The lines that answer the pane's question. An 80x24 screen has 2 or 3 for each pane.
+pub(crate) struct SummaryHeight {
+    /// The lines for the most important facts. An 80x24 screen has 2 or 3 for each pane.
     pub(crate) min: u16,
-    /// The lines that the summary can fill.
-    pub(crate) wanted: u16,
-    /// The lines from which it shows more than in `min` lines.
-    pub(crate) next: u16,
+    pub(crate) max_useful: u16,
+    /// The smallest height above `min` at which the summary shows more.
+    pub(crate) next_useful: u16,
 }
 
-impl Height {
+impl SummaryHeight {
     /// Returns the height of a summary that can use each further line.
-    pub(crate) const fn new(min: u16, wanted: u16) -> Self {
-        Self { min, wanted, next: min + 1 }
+    pub(crate) const fn new(min: u16, max_useful: u16) -> Self {
+        Self { min, max_useful, next_useful: min + 1 }
     }
 }
 
@@ -50,7 +48,7 @@ pub(crate) trait Summary {
     /// Returns the headline fact for the top right corner of the frame, in at most 38 columns.
     fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>>;
 
-    fn height(&self, state: &State, width: u16) -> Height;
+    fn height(&self, state: &State, width: u16) -> SummaryHeight;
 
     /// Draws the content, most important facts first. `area` may have any size.
     fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer);

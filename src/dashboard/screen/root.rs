@@ -27,12 +27,12 @@ use crate::dashboard::forms::{
     truncate, undo,
 };
 use crate::dashboard::kit::view::canvas::{strip_unprintable, to_ascii, width};
-use crate::dashboard::kit::view::drawn::{self, ClickTarget, Drawn};
-use crate::dashboard::kit::view::{CHOOSE, CLOSE, Dialog, KeyHint, Prose, Theme, names, row_mark, with_keys};
+use crate::dashboard::kit::view::drawn::{self, ClickTarget, FrameRecord};
+use crate::dashboard::kit::view::{CHOOSE, CLOSE, Dialog, KeyHint, Prose, Theme, highlight_keys, names, row_mark};
 use crate::dashboard::panes::cluster_volumes::view::ClusterVolumesPane;
 use crate::dashboard::panes::controller::ControllerPage;
 use crate::dashboard::panes::kafka_log::view::KafkaLogPane;
-use crate::dashboard::panes::log::view::LogPane;
+use crate::dashboard::panes::log::view::EventLogPane;
 use crate::dashboard::panes::mirror::view::MirrorPane;
 use crate::dashboard::panes::overview::view::OverviewPane;
 use crate::dashboard::panes::records::view::ViewerPane;
@@ -54,19 +54,18 @@ pub struct Appearance {
     pub theme: Theme,
     pub charset: Charset,
     /// Whether log lines begin with their time.
-    pub log_times: bool,
+    pub shows_event_times: bool,
 }
 
-/// The characters that the screen may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Charset {
-    /// Lines, blocks and arrows.
     Unicode,
     Ascii,
 }
 
+/// The panes, each with the scroll position and other drawing state that it keeps between frames.
 #[derive(Debug)]
-pub struct Root {
+pub struct ScreenRoot {
     appearance: Appearance,
     overview: OverviewPane,
     recovery: RecoveryPane,
@@ -75,48 +74,48 @@ pub struct Root {
     volumes: VolumesPane,
     cluster_volumes: ClusterVolumesPane,
     replicas: ReplicasPane,
-    log: LogPane,
+    log: EventLogPane,
     kafka_log: KafkaLogPane,
     viewer: ViewerPane,
-    pub(crate) drawn: RefCell<Drawn>,
+    /// The click targets and tables of the last frame, which resolve the input until the next one.
+    pub(crate) last_frame: RefCell<FrameRecord>,
 }
 
-impl Root {
+impl ScreenRoot {
     pub fn new(appearance: Appearance) -> Self {
         Self {
-            overview: OverviewPane::new(appearance.log_times),
+            overview: OverviewPane::new(appearance.shows_event_times),
             recovery: RecoveryPane::default(),
             mirror: MirrorPane::default(),
             segments: SegmentsPane::default(),
             volumes: VolumesPane::default(),
             cluster_volumes: ClusterVolumesPane::default(),
             replicas: ReplicasPane::default(),
-            log: LogPane::new(appearance.log_times),
+            log: EventLogPane::new(appearance.shows_event_times),
             kafka_log: KafkaLogPane::default(),
             viewer: ViewerPane::default(),
-            drawn: RefCell::default(),
+            last_frame: RefCell::default(),
             appearance,
         }
     }
 
-    /// Draws the screen at any size.
     pub fn render(&mut self, state: &State, area: Rect, buf: &mut Buffer) {
         let area = area.intersection(buf.area);
         if area.is_empty() {
             return;
         }
         Clear.render(area, buf);
-        names::set_topics(state.shown().logs.topics());
+        names::set_host_topics(state.world_on_screen().logs.topics());
         if area.width < MIN_WIDTH || area.height < MIN_HEIGHT {
-            self.drawn.take();
+            self.last_frame.take();
             let theme = &self.appearance.theme;
             let rest = Banner::new(state, theme, area).render(area, buf);
             let hint = format!("Enlarge the terminal to {MIN_WIDTH}x{MIN_HEIGHT} to see the panes.");
             Prose::default().text(hint, theme.warn).render(rest, buf);
         } else {
-            let resorts = self.drawn.take().resorts;
-            let drawn = drawn::record(resorts, || self.render_all(state, area, buf));
-            self.drawn.replace(drawn);
+            let resorts = self.last_frame.take().sort_changes;
+            let drawn = drawn::record_frame(resorts, || self.render_all(state, area, buf));
+            self.last_frame.replace(drawn);
         }
         strip_unprintable(buf);
         if self.appearance.charset == Charset::Ascii {
@@ -128,59 +127,58 @@ impl Root {
         let theme = self.appearance.theme.clone();
         let text_area = |area: Rect| area.inner(Margin::new(1, 0));
         let width = text_area(area).width;
-        let mut verdict = Banner::new(state, &theme, text_area(area));
-        if state.view.overlays.iter().any(takes_step_keys) {
-            verdict = verdict.without_keys();
+        let mut banner = Banner::new(state, &theme, text_area(area));
+        if state.view.overlays.iter().any(blocks_step_keys) {
+            banner = banner.without_keys();
         }
-        let message = footer::message(state, &theme);
+        let message = footer::notice_and_hint(state, &theme);
 
-        // The verdict and a message get all their lines before the pane gets any.
+        // The title, the tabs and the keys take a line each. The banner and a message get theirs before the pane.
         let available = area.height - 3;
-        let verdict_height = banner_rows(width).min(available);
-        let message_height = message.height(width).min(available - verdict_height);
-        let pane_height = available - verdict_height - message_height;
-        let heights = [1, verdict_height, 1, pane_height, message_height, 1];
-        let [title, verdict_area, tabs, pane, message_area, keys] =
+        let banner_height = banner_rows(width).min(available);
+        let message_height = message.height(width).min(available - banner_height);
+        let pane_height = available - banner_height - message_height;
+        let heights = [1, banner_height, 1, pane_height, message_height, 1];
+        let [title, banner_area, tabs, pane, message_area, keys] =
             Layout::vertical(heights.map(Constraint::Length)).areas(area);
 
         header::render_title(state, &theme, title, buf);
-        verdict.render(text_area(verdict_area), buf);
-
-        verdict.render_more(text_area(verdict_area.union(tabs)), buf);
+        banner.render(text_area(banner_area), buf);
+        banner.render_more_hint(text_area(banner_area.union(tabs)), buf);
         header::render_tabs(state, &theme, tabs, buf);
         match ControllerPage::in_place_of(state.view.pane, state) {
-            Some(mut controller) if state.view.viewer.is_none() => controller.render(state, &theme, pane, buf),
-            _ => self.pane_mut(state).render(state, &theme, pane, buf),
+            Some(mut controller) if state.view.record_viewer.is_none() => controller.render(state, &theme, pane, buf),
+            _ => self.front_pane_mut(state).render(state, &theme, pane, buf),
         }
-        names::render_legend(&theme, pane, buf);
+        names::render_prefix_legend(&theme, pane, buf);
         message.render(text_area(message_area), buf);
-        let hints = self.pane(state).key_hints(state);
+        let hints = self.front_pane(state).key_hints(state);
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
 
-        mentions::record(verdict_area, buf);
-        mentions::record(message_area, buf);
+        mentions::make_clickable(banner_area, buf);
+        mentions::make_clickable(message_area, buf);
         // Records and log lines are not krescue's text, so a "press X" in them must not become clickable.
-        if state.view.viewer.is_none() && !matches!(state.view.pane, PaneId::Log | PaneId::KafkaLog) {
-            mentions::record(pane, buf);
+        if state.view.record_viewer.is_none() && !matches!(state.view.pane, PaneId::Log | PaneId::KafkaLog) {
+            mentions::make_clickable(pane, buf);
         }
 
-        let bindings = self.pane(state).bindings(state);
+        let bindings = self.front_pane(state).bindings(state);
         // A dialog may use the rows that the banner leaves empty.
-        let below_banner = Rect { y: verdict_area.y + verdict.height(width).min(verdict_height), ..tabs };
-        let screen = (below_banner.union(pane), verdict_area.union(pane));
+        let below_banner = Rect { y: banner_area.y + banner.height(width).min(banner_height), ..tabs };
         // A dialog takes the place of those below it. Only the command line leaves one visible.
         let overlays = &state.view.overlays;
-        let first_shown = overlays.iter().rposition(|overlay| !matches!(overlay, Overlay::Command(_)));
-        for overlay in overlays.iter().skip(first_shown.unwrap_or(0)) {
-            // Only the dialog on top takes input.
-            drawn::note(|drawn| *drawn = Drawn::default());
-            render_dialog(overlay, state, &theme, &bindings, screen, buf);
+        let first_visible = overlays.iter().rposition(|overlay| !matches!(overlay, Overlay::CommandLine(_)));
+        for overlay in overlays.iter().skip(first_visible.unwrap_or(0)) {
+            // Only the dialog on top takes input, so forget the click targets of everything below it.
+            drawn::edit_frame_record(|drawn| *drawn = FrameRecord::default());
+            render_dialog(overlay, state, &theme, &bindings, below_banner.union(pane), banner_area.union(pane), buf);
         }
     }
 
-    pub(crate) fn pane(&self, state: &State) -> &dyn Pane {
+    /// Returns the pane in front. The record viewer covers any pane, and a controller replaces some with its own pages.
+    pub(crate) fn front_pane(&self, state: &State) -> &dyn Pane {
         match state.view.pane {
-            _ if state.view.viewer.is_some() => &self.viewer,
+            _ if state.view.record_viewer.is_some() => &self.viewer,
             id if let Some(page) = ControllerPage::in_place_of(id, state) => match page {
                 ControllerPage::Quorum => &ControllerPage::Quorum,
                 ControllerPage::MetadataLog => &ControllerPage::MetadataLog,
@@ -197,9 +195,10 @@ impl Root {
         }
     }
 
-    fn pane_mut(&mut self, state: &State) -> &mut dyn Pane {
+    /// Returns the pane in front like `front_pane`, but never a controller's page, which has no state here.
+    fn front_pane_mut(&mut self, state: &State) -> &mut dyn Pane {
         match state.view.pane {
-            _ if state.view.viewer.is_some() => &mut self.viewer,
+            _ if state.view.record_viewer.is_some() => &mut self.viewer,
             PaneId::Overview => &mut self.overview,
             PaneId::Recovery => &mut self.recovery,
             PaneId::Segments => &mut self.segments,
@@ -213,63 +212,59 @@ impl Root {
     }
 }
 
-/// Checks whether the keys of the next step are out of reach while a dialog is open.
-fn takes_step_keys(overlay: &Overlay) -> bool {
-    !matches!(overlay, Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. })
+/// Checks whether the keys of the next step do not work while this dialog is open.
+fn blocks_step_keys(overlay: &Overlay) -> bool {
+    !matches!(overlay, Overlay::CommandLine(_) | Overlay::Filter { .. } | Overlay::Menu { .. })
 }
 
-/// Draws a dialog over the panes in `screen`. If its essential text, such as a data loss, does not fit there, it uses
-/// `tall`, which also covers the verdict.
+/// Draws a dialog over the panes in `area`. If its essential text, such as a data loss, does not fit there, it uses
+/// `tall_area`, which also covers the verdict.
 fn render_dialog(
     overlay: &Overlay,
     state: &State,
     theme: &Theme,
     bindings: &[&Binding],
-    (screen, tall): (Rect, Rect),
+    area: Rect,
+    tall_area: Rect,
     buf: &mut Buffer,
 ) {
     let dialog = match overlay {
-        Overlay::FreeSpace(dialog) => {
-            return free_space::view::render(dialog, state, theme, (screen, tall), buf);
-        }
-        Overlay::WhatIf => return retention::view::render(state, theme, screen, buf),
-        Overlay::Chooser { cursor } => brokers_dialog(&state.world.choices, *cursor, theme),
+        Overlay::FreeSpace(dialog) => return free_space::view::render(dialog, state, theme, (area, tall_area), buf),
+        Overlay::Retention => return retention::view::render(state, theme, area, buf),
+        Overlay::BrokerChooser { cursor } => brokers_dialog(&state.world.found_brokers, *cursor, theme),
         Overlay::Help { input, scroll } => help::dialog(input, *scroll, bindings, state, theme),
-        Overlay::Command(line) => command::view::command(line, theme),
-        Overlay::Filter { input, .. } => command::view::filter(input, state, theme),
-        Overlay::Acts { items, cursor, refused } => {
-            menu::actions(items, *cursor, refused.as_deref(), state, theme, screen)
+        Overlay::CommandLine(line) => command::view::command_dialog(line, theme),
+        Overlay::Filter { input, .. } => command::view::filter_dialog(input, state, theme),
+        Overlay::Menu { items, cursor, refusal } => {
+            menu::menu_dialog(items, *cursor, refusal.as_deref(), state, theme, area)
         }
-        Overlay::Kept { items, cursor, refused } => {
-            let mut dialog = undo::applied_plans(items, *cursor, state, theme, screen);
-            if let Some(why) = refused {
+        Overlay::UndoList { items, cursor, refusal } => {
+            let mut dialog = undo::dialog(items, *cursor, state, theme, area);
+            if let Some(why) = refusal {
                 dialog.pinned.text(why, theme.warn);
             }
             dialog
         }
         Overlay::Plan(dialog) => plan::view::dialog(dialog, state, theme),
-        Overlay::Planning => recover::view::planning(state, theme, screen),
-        Overlay::Recover(form) => recover::view::dialog(form, state, theme, screen),
+        Overlay::AwaitingPlan => recover::view::planning_dialog(state, theme, area),
+        Overlay::Recover(form) => recover::view::dialog(form, state, theme, area),
         Overlay::Truncate(form) => truncate::dialog(form, state, theme),
-        Overlay::Move(form) => move_replica::dialog(form, theme, screen),
-        Overlay::Version(form) => next_step::version(form, state, theme),
+        Overlay::MoveReplica(form) => move_replica::dialog(form, theme, area),
+        Overlay::KafkaVersion(form) => next_step::version_dialog(form, state, theme),
         Overlay::Service(form) => service::view::dialog(form, state, theme),
-        Overlay::Route(form) => route::view::dialog(form, state, theme, screen),
-        Overlay::Commands(page) => shell_commands::commands(page, theme),
-        Overlay::Refused(refused) => next_step::refused(refused, theme),
-        Overlay::Quit => quit_dialog(state, theme),
-        Overlay::Lines { title, lines, scroll } => viewer_dialog(title, lines, *scroll, theme),
+        Overlay::Route(form) => route::view::dialog(form, state, theme, area),
+        Overlay::ShellCommands(page) => shell_commands::dialog(page, theme),
+        Overlay::PlanRefused(refusal) => next_step::refusal_dialog(refusal, theme),
+        Overlay::QuitQuestion => quit_dialog(state, theme),
+        Overlay::Text { title, lines, scroll } => text_dialog(title, lines, *scroll, theme),
     };
-    if dialog.fits(theme, screen) {
-        dialog.render(theme, screen, buf);
-    } else {
-        dialog.render(theme, tall, buf);
-    }
+    let area = if dialog.fits_essentials(theme, area) { area } else { tall_area };
+    dialog.render(theme, area, buf);
 }
 
 fn quit_dialog(state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Quit krescue?", 72);
-    let (text, keys) = match state.world.busy().map(|work| &work.kind) {
+    let (text, keys) = match state.world.requested_work().map(|work| &work.kind) {
         Some(WorkKind::Apply { job, .. }) => (
             format!(
                 "Job {job} is applying a plan. It can continue without the dashboard, and krescue shows it again at \
@@ -281,7 +276,7 @@ fn quit_dialog(state: &State, theme: &Theme) -> Dialog {
             "A scan is running. It changes nothing, but its results are lost if you quit.".to_owned(),
             vec![KeyHint::new("y", "End the scan and quit")],
         ),
-        None if state.route_run().is_some() => (
+        None if state.active_run().is_some() => (
             "The run of the route ends with this dashboard. The next one shows where it stands, and can continue."
                 .to_owned(),
             vec![KeyHint::new("y", "Quit")],
@@ -294,13 +289,14 @@ fn quit_dialog(state: &State, theme: &Theme) -> Dialog {
     dialog
 }
 
-fn viewer_dialog(title: &str, lines: &[String], scroll: usize, theme: &Theme) -> Dialog {
+/// Returns a dialog with scrollable text. A line that starts with `# ` is a heading.
+fn text_dialog(title: &str, lines: &[String], scroll: usize, theme: &Theme) -> Dialog {
     let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0);
     let mut dialog = Dialog::new(capitalized(title), longest.saturating_add(4).clamp(60, 120));
     for line in lines {
         match line.strip_prefix("# ") {
             Some(heading) => dialog.body.text(heading, theme.title),
-            None => dialog.body.line(with_keys(line, theme)),
+            None => dialog.body.line(highlight_keys(line, theme)),
         };
     }
     dialog.scroll = scroll;
@@ -310,8 +306,7 @@ fn viewer_dialog(title: &str, lines: &[String], scroll: usize, theme: &Theme) ->
 
 fn brokers_dialog(choices: &[BrokerChoice], cursor: usize, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Choose a broker", 100);
-    let text = "Several brokers were found on this host.";
-    dialog.body.text(text, theme.text).blank();
+    dialog.body.text("Several brokers were found on this host.", theme.text).blank();
     for (index, choice) in choices.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
         let label = Span::styled(choice.label.clone(), theme.title.patch(style));
@@ -321,7 +316,7 @@ fn brokers_dialog(choices: &[BrokerChoice], cursor: usize, theme: &Theme) -> Dia
         let facts = format!("Found through {}. Log dirs: {dirs}", choice.source);
         dialog.body.hanging(vec![Span::raw("    ")], vec![Span::styled(facts, theme.text)]);
         if index == cursor {
-            dialog.keep_visible = Some(dialog.body.len() - 1);
+            dialog.keep_visible = Some(dialog.body.paragraph_count() - 1);
         }
     }
     dialog.keys = vec![CHOOSE, KeyHint::new("Enter", "Open"), KeyHint::new("q", "Quit")];

@@ -5,10 +5,10 @@
 
 use std::sync::Arc;
 
-use crate::plan::loss::{Holders, LossAccount, LossOutlook, Unchecked};
+use crate::plan::loss::{LossAccount, LossOutlook, ReplicaHolders, Unchecked};
 use crate::plan::{BackupFit, RecoveryPlan};
 use crate::present::offline::repair_options::PartitionRepairs;
-use crate::route::Planned;
+use crate::route::StepPurpose;
 use crate::route::next_step::NextStep;
 use crate::route::outline::Outline;
 use crate::terms::Timestamp;
@@ -20,11 +20,10 @@ pub struct BrokerAdvice {
     pub(crate) step: NextStep,
     /// The route whose first step is `step`.
     pub(crate) outline: Option<Arc<Outline>>,
-    /// What the step is about, unless it is the step of a running broker's health.
-    pub(crate) planned: Planned,
-    /// Whether its key opens a plan or a question.
+    /// What the route's first planned step is for. It decides whether a running broker's health advice goes first.
+    pub(crate) first_step_purpose: StepPurpose,
+    /// Whether `R` opens a plan or a question for the step.
     pub(crate) can_open: bool,
-    /// The options of each damaged partition.
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// Whether the step is a recovery, which takes its decisions from `repairs`.
     pub(crate) is_recovery: bool,
@@ -32,22 +31,21 @@ pub struct BrokerAdvice {
 }
 
 impl BrokerAdvice {
-    /// Returns the step if its key opens a plan or a question.
-    pub(crate) fn opens(&self) -> Option<&NextStep> {
+    pub(crate) fn step_to_open(&self) -> Option<&NextStep> {
         self.can_open.then_some(&self.step)
     }
 }
 
 /// Why a plan cannot be made or applied, and the step that resolves the refusal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refused {
+pub struct PlanRefusal {
     /// The cause in full sentences, with the next step if that is outside krescue.
     pub(crate) cause: String,
     /// The step that resolves the refusal, if the dashboard can open it.
     pub(crate) step: Option<NextStep>,
 }
 
-impl Refused {
+impl PlanRefusal {
     pub(crate) fn text(&self) -> String {
         match self.step.as_ref().and_then(NextStep::action) {
             Some(action) => format!("{} Press R to {action}.", self.cause),
@@ -61,12 +59,12 @@ impl Refused {
 pub struct PlanFacts {
     pub(crate) hash: String,
     pub(crate) loss: LossAccount,
-    /// The evidence that the backup fits.
-    pub(crate) backup: Vec<BackupFit>,
-    /// The duration of its moves, and the usage of their destination.
-    pub(crate) copy: Option<String>,
+    /// The evidence that the quarantine has space for the plan's backup.
+    pub(crate) backup_fits: Vec<BackupFit>,
+    /// A text on how long the plan's moves take, and how full their destination gets.
+    pub(crate) move_text: Option<String>,
     /// The gate's answer; `None` if the gate was not asked.
-    pub(crate) gate: Option<Result<(), Refused>>,
+    pub(crate) gate_result: Option<Result<(), PlanRefusal>>,
     /// The arguments after `krescue` that make the plan, if its request is known.
     pub(crate) arguments: Option<Vec<String>>,
 }
@@ -74,17 +72,25 @@ pub struct PlanFacts {
 impl PlanFacts {
     /// Returns the facts of a plan that the gate was not asked about.
     pub(crate) fn of_loss(hash: &str, loss: LossAccount) -> Self {
-        Self { hash: hash.to_owned(), loss, backup: Vec::new(), copy: None, gate: None, arguments: None }
+        Self {
+            hash: hash.to_owned(),
+            loss,
+            backup_fits: Vec::new(),
+            move_text: None,
+            gate_result: None,
+            arguments: None,
+        }
     }
 
-    /// Returns the facts that follow from the plan alone. The leaders and the retention count as unchecked.
+    /// Returns the facts that follow from the plan alone. The leaders and the retention count as unchecked. No replica
+    /// is known to hold a copy.
     pub(crate) fn of_plan(hash: &str, plan: &RecoveryPlan) -> Self {
-        let mut loss = LossAccount::of_plan(plan, LossOutlook::AfterPlan, &|_| Holders::default());
+        let mut loss = LossAccount::of_plan(plan, LossOutlook::AfterPlan, &|_| ReplicaHolders::default());
         loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
         Self::of_loss(hash, loss)
     }
 
-    pub(crate) fn refusal(&self) -> Option<&Refused> {
-        self.gate.as_ref()?.as_ref().err()
+    pub(crate) fn refusal(&self) -> Option<&PlanRefusal> {
+        self.gate_result.as_ref()?.as_ref().err()
     }
 }

@@ -17,11 +17,11 @@ pub struct EventClock {
 }
 
 impl EventClock {
-    /// Notes that the screen shows the time `shown` at the wall-clock time `wall`.
-    pub fn observe(&mut self, wall: Timestamp, shown: Timestamp) {
-        let shift = shown.0.saturating_sub(wall.0);
-        let is_known = |&(_, last): &(Timestamp, i64)| last.abs_diff(shift) < TOLERANCE_MS;
-        if self.changes.last().is_some_and(is_known) {
+    /// Notes that the screen shows the time `on_screen` at the wall-clock time `wall`.
+    pub fn observe(&mut self, wall: Timestamp, on_screen: Timestamp) {
+        let shift = on_screen.0.saturating_sub(wall.0);
+        let is_jitter = |&(_, last_shift): &(Timestamp, i64)| last_shift.abs_diff(shift) < TOLERANCE_MS;
+        if self.changes.last().is_some_and(is_jitter) {
             return;
         }
         let changes = Arc::make_mut(&mut self.changes);
@@ -31,11 +31,10 @@ impl EventClock {
         changes.push((wall, shift));
     }
 
-    /// Returns the time that the screen showed at the wall-clock time `wall`.
-    pub(crate) fn shown_at(&self, wall: Timestamp) -> Timestamp {
-        let later = self.changes.partition_point(|(since, _)| *since <= wall);
-        let shift = self.changes.get(later.saturating_sub(1)).map(|change| change.1);
-        Timestamp(wall.0.saturating_add(shift.unwrap_or(0)))
+    pub(crate) fn to_screen_time(&self, wall: Timestamp) -> Timestamp {
+        let first_later = self.changes.partition_point(|(since, _)| *since <= wall);
+        let shift = self.changes.get(first_later.saturating_sub(1)).map_or(0, |&(_, shift)| shift);
+        Timestamp(wall.0.saturating_add(shift))
     }
 }
 
@@ -48,7 +47,7 @@ mod tests {
         let mut clock = EventClock::default();
         clock.observe(Timestamp(10_000), Timestamp(500_000));
         clock.observe(Timestamp(13_000), Timestamp(900_000));
-        let shown = [9_000, 12_000, 14_000].map(|wall| clock.shown_at(Timestamp(wall)).0);
+        let shown = [9_000, 12_000, 14_000].map(|wall| clock.to_screen_time(Timestamp(wall)).0);
         assert_eq!(shown, [499_000, 502_000, 901_000]);
     }
 }

@@ -12,10 +12,8 @@ pub enum NoticeLevel {
     Error,
 }
 
-/// Milliseconds for which a notice is shown.
 pub(crate) const NOTICE_MS: i64 = 8_000;
 
-/// A message that is shown for a few seconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FooterNotice {
     pub level: NoticeLevel,

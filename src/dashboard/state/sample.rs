@@ -4,8 +4,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::dashboard::panes::segments::state::facts::LogKey;
-use crate::dashboard::panes::volumes::state::items::FilesOfLog;
+use crate::dashboard::panes::segments::state::facts::PartitionDirKey;
+use crate::dashboard::panes::volumes::state::items::PartitionFileList;
 use crate::plan::sample::LogDirSample;
 use crate::plan::volumes::SpaceFacts;
 use crate::present::prescan::CrashCost;
@@ -19,14 +19,14 @@ pub(crate) struct SampledDir {
     pub(crate) space: Option<SpaceFacts>,
     /// This and `open_files` are read only while the screen shows them.
     pub(crate) crash_cost: Option<CrashCost>,
-    pub(crate) open_files: Option<FilesOfLog>,
+    pub(crate) open_files: Option<PartitionFileList>,
 }
 
 /// The newest sample of each log dir. A disk that hangs or fails keeps its last one.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct HostSample {
     pub(crate) dirs: Vec<Arc<SampledDir>>,
-    /// The time at which retention is judged.
+    /// The time against which the age of segments is measured for retention.
     pub(crate) now: Timestamp,
 }
 
@@ -41,6 +41,8 @@ impl HostSample {
 pub(crate) enum SampleDetail {
     #[default]
     Nothing,
+    /// What Kafka would have to read at its next startup if it crashed now.
     CrashCost,
-    Partition(LogKey),
+    /// The list of this partition's files.
+    Partition(PartitionDirKey),
 }

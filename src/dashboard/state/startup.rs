@@ -1,11 +1,12 @@
-//! Holds the progress of a Kafka startup that the dashboard watches.
+//! Holds the progress of a Kafka startup that the dashboard watches. A thread sends a `StartupReport` at intervals.
+//! Each loaded partition and each logged problem is in only one report, so they are collected here.
 
 use super::logs::row::{DirRow, LogId};
 use crate::check::crash_loop::{self, StartupForecast};
 use crate::check::health::startup::count_losses;
 use crate::log::Severity;
 use crate::observe::server_log::{LoggedProblem, StartupEnd, StartupPhase};
-use crate::observe::{DirReport, StartupHistory, StartupReport, WorkReport};
+use crate::observe::{DirReport, RecoveryThreadReport, StartupHistory, StartupReport};
 use crate::present::startup::progress::TroubleText;
 use crate::terms::Timestamp;
 
@@ -14,51 +15,47 @@ use crate::terms::Timestamp;
 pub struct WatchedStartup {
     /// The newest report, without the events that are reported only once.
     pub report: StartupReport,
-    /// When it was first seen.
-    pub seen: Timestamp,
-    /// What went wrong, in order.
-    pub troubles: Vec<StartupProblem>,
+    pub first_seen_at: Timestamp,
+    /// What went wrong, in order, as the screen shows it.
+    pub problems: Vec<StartupProblem>,
     /// The earlier startups, and what could kill this one.
     pub history: StartupHistory,
-    /// The events so far, for a recording that begins in the middle.
-    pub once: OneTimeEvents,
+    pub events: OneTimeEvents,
 }
 
 /// The events that only one report contains.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OneTimeEvents {
-    /// The partitions that are loaded.
-    pub finished: Vec<(usize, String)>,
-    pub troubles: Vec<LoggedProblem>,
+    /// The partitions that are loaded, each with the index of its log dir in the report.
+    pub loaded_partitions: Vec<(usize, String)>,
+    pub logged_problems: Vec<LoggedProblem>,
 }
 
-/// Something that went wrong during a startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StartupProblem {
-    pub log: Option<LogId>,
+    pub row_id: Option<LogId>,
     pub severity: Severity,
-    /// The text that describes the problem to the user.
     pub description: TroubleText,
 }
 
 impl WatchedStartup {
-    pub(crate) fn goes_on(&self) -> bool {
+    pub(crate) fn is_in_progress(&self) -> bool {
         self.report.end.is_none()
     }
 
     pub(crate) fn has_logs_to_load(&self) -> bool {
-        self.goes_on() && self.report.phase <= StartupPhase::Loading
+        self.is_in_progress() && self.report.phase <= StartupPhase::Loading
     }
 
     pub(crate) fn is_up(&self) -> bool {
         self.report.end == Some(StartupEnd::Up)
     }
 
-    /// Returns the newest report with all earlier events.
-    pub fn whole(&self) -> StartupReport {
+    /// Returns the newest report with the history and all earlier events, as the first fact of a new recording.
+    pub fn report_with_all_events(&self) -> StartupReport {
         StartupReport {
-            finished: self.once.finished.clone(),
-            troubles: self.once.troubles.clone(),
+            finished: self.events.loaded_partitions.clone(),
+            troubles: self.events.logged_problems.clone(),
             history: Some(self.history.clone()),
             ..self.report.clone()
         }
@@ -66,21 +63,21 @@ impl WatchedStartup {
 
     /// Returns the kill risk, the crash loop and the advice.
     pub(crate) fn forecast(&self, reads: crash_loop::OfflineReads) -> StartupForecast {
-        crash_loop::forecast_report(&self.report, &self.history, reads)
+        crash_loop::forecast_startup(&self.report, &self.history, reads)
     }
 
-    pub fn dir(&self, row: &DirRow) -> Option<&DirReport> {
+    pub fn dir_report(&self, row: &DirRow) -> Option<&DirReport> {
         self.report.dirs.iter().find(|dir| row.is_reported_as(&dir.path))
     }
 
     /// Returns the partitions that Kafka's recovery threads are working on, with their log dirs.
-    pub(crate) fn works(&self) -> impl Iterator<Item = (&DirReport, &WorkReport)> {
+    pub(crate) fn recovering_partitions(&self) -> impl Iterator<Item = (&DirReport, &RecoveryThreadReport)> {
         let works = self.report.works.iter();
         works.filter_map(|work| Some((self.report.dirs.get(work.dir)?, work)))
     }
 
-    /// Returns how many losses were reported.
-    pub fn losses(&self) -> u64 {
-        count_losses(&self.once.troubles)
+    /// Returns how many of the logged problems mean that records were lost.
+    pub fn loss_count(&self) -> u64 {
+        count_losses(&self.events.logged_problems)
     }
 }

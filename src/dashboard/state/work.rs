@@ -1,4 +1,4 @@
-//! A running scan or job: its counters, its rates and the time left.
+//! A running scan or job: its counters, its rates and the time left. A *job* is the process that applies a plan.
 
 use std::collections::VecDeque;
 
@@ -17,70 +17,62 @@ pub enum WorkKind {
     /// Every segment is read in full, nothing is changed.
     Verify,
     /// A separate process applies a plan.
-    Apply {
-        job: String,
-        /// The hash of the plan that the job applies.
-        plan: String,
-    },
+    Apply { job: String, plan_hash: String },
 }
 
 /// The counters at one moment.
 #[derive(Debug, Clone, PartialEq)]
 struct WorkSample {
     at: Timestamp,
-    /// Bytes read, by log dir.
-    bytes: Vec<u64>,
+    dir_bytes: Vec<u64>,
     steps: u64,
 }
 
-/// A scan or a job.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunningWork {
     pub kind: WorkKind,
     /// When it began, or was first seen.
-    pub started: Timestamp,
+    pub started_at: Timestamp,
     pub progress: Progress,
-    pub at: Timestamp,
-    pub stopping: bool,
+    pub updated_at: Timestamp,
+    pub is_stopping: bool,
     /// Its outcome; `None` while it runs.
     pub outcome: Option<JobOutcome>,
-    /// The bytes that a cleanup was measured to free.
-    pub(crate) freed: Option<u64>,
+    /// The bytes that a cleanup has freed, as measured on the volume.
+    pub(crate) freed_bytes: Option<u64>,
     samples: VecDeque<WorkSample>,
 }
 
 impl RunningWork {
-    pub fn new(kind: WorkKind, started: Timestamp) -> Self {
+    pub fn new(kind: WorkKind, started_at: Timestamp) -> Self {
         Self {
             kind,
-            started,
+            started_at,
             progress: Progress::default(),
-            at: started,
-            stopping: false,
+            updated_at: started_at,
+            is_stopping: false,
             outcome: None,
-            freed: None,
+            freed_bytes: None,
             samples: VecDeque::new(),
         }
     }
 
-    pub(crate) fn runs(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.outcome.is_none()
     }
 
-    /// Checks whether it is a job that changes files.
-    pub(crate) fn is_apply(&self) -> bool {
+    pub(crate) fn is_job(&self) -> bool {
         matches!(self.kind, WorkKind::Apply { .. })
     }
 
-    /// Records the counters that were reported at the time `at`.
     pub(crate) fn on_progress(&mut self, progress: Progress, at: Timestamp) {
         let sample = WorkSample {
             at,
-            bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(),
+            dir_bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(),
             steps: progress.steps_done,
         };
-        let same_dirs = |last: &WorkSample| last.bytes.len() == sample.bytes.len();
-        if !self.samples.back().is_none_or(same_dirs) {
+        // Samples of another number of log dirs cannot be compared.
+        if self.samples.back().is_some_and(|last| last.dir_bytes.len() != sample.dir_bytes.len()) {
             self.samples.clear();
         }
         self.samples.push_back(sample);
@@ -89,65 +81,61 @@ impl RunningWork {
             self.samples.pop_front();
         }
         self.progress = progress;
-        self.at = at;
+        self.updated_at = at;
     }
 
-    /// Returns the recent bytes per second of one log dir, not counting the time it waited; `None` without enough samples.
+    /// Returns the recent bytes per second of one log dir since its scan began; `None` without enough samples.
     pub(crate) fn dir_rate(&self, dir: usize) -> Option<u64> {
-        let of = |sample: &WorkSample| sample.bytes.get(dir).copied();
-        let begun = self.samples.iter().rposition(|sample| of(sample).is_none_or(|bytes| bytes == 0));
-        self.slope(begun.unwrap_or(0), of)
+        let bytes_read = |sample: &WorkSample| sample.dir_bytes.get(dir).copied();
+        let last_idle = self.samples.iter().rposition(|sample| bytes_read(sample).is_none_or(|bytes| bytes == 0));
+        self.growth_per_second(last_idle.unwrap_or(0), bytes_read)
     }
 
     /// Returns the recent bytes per second of all log dirs; `None` without enough samples.
     pub(crate) fn rate(&self) -> Option<u64> {
-        self.slope(0, |sample| Some(sample.bytes.iter().sum()))
+        self.growth_per_second(0, |sample| Some(sample.dir_bytes.iter().sum()))
     }
 
     /// Returns the mean bytes per second; `None` within the first second.
     pub(crate) fn mean_rate(&self) -> Option<u64> {
-        let elapsed = self.at.0.saturating_sub(self.started.0);
+        let elapsed = self.updated_at.0.saturating_sub(self.started_at.0);
         per_second(self.progress.bytes().0, elapsed)
     }
 
-    /// Returns the seconds until one log dir is read, at its rate.
-    pub(crate) fn dir_left(&self, dir: usize) -> Option<u64> {
+    pub(crate) fn dir_seconds_left(&self, dir: usize) -> Option<u64> {
         let progress = self.progress.dirs.get(dir)?;
-        seconds(progress.bytes_total.saturating_sub(progress.bytes_done), self.dir_rate(dir)?)
+        seconds_at_rate(progress.bytes_total.saturating_sub(progress.bytes_done), self.dir_rate(dir)?)
     }
 
-    /// Returns the estimated seconds left. For a scan that is the time of the slowest log dir, or of all log dirs in
-    /// sequence if some have not started.
-    pub fn left(&self) -> Option<u64> {
+    /// Estimates a scan by its slowest log dir, or by all log dirs in sequence if some have not started.
+    pub fn seconds_left(&self) -> Option<u64> {
         match self.progress.phase {
             Phase::Listing | Phase::Scanning => {}
-            Phase::Applying => return self.steps_left(),
+            Phase::Applying => return self.step_seconds_left(),
             _ => return None,
         }
         let (done, total) = self.progress.bytes();
-        let together = seconds(total.saturating_sub(done), self.rate()?);
-        let open = self.progress.dirs.iter().enumerate();
-        open.filter(|(_, dir)| dir.bytes_done < dir.bytes_total)
-            .map(|(index, _)| self.dir_left(index))
-            .try_fold(0, |longest, left| Some(left?.max(longest)))
-            .or(together)
+        let in_sequence = seconds_at_rate(total.saturating_sub(done), self.rate()?);
+        let unfinished = self.progress.dirs.iter().enumerate().filter(|(_, dir)| dir.bytes_done < dir.bytes_total);
+        let slowest =
+            unfinished.map(|(index, _)| self.dir_seconds_left(index)).try_fold(0, |max, left| Some(left?.max(max)));
+        slowest.or(in_sequence)
     }
 
-    /// Returns the seconds until all steps are done, at their rate.
-    fn steps_left(&self) -> Option<u64> {
+    fn step_seconds_left(&self) -> Option<u64> {
         let progress = &self.progress;
         let left = progress.steps_total.saturating_sub(progress.steps_done);
-        let begun = self.samples.iter().rposition(|sample| sample.steps == 0);
+        let last_idle = self.samples.iter().rposition(|sample| sample.steps == 0);
         // The rate is in thousandths of a step, so that less than one step a second is not rounded to zero.
-        let rate = self.slope(begun.unwrap_or(0), |sample| Some(sample.steps.saturating_mul(1000)))?;
-        seconds(left.saturating_mul(1000), rate)
+        let rate = self.growth_per_second(last_idle.unwrap_or(0), |sample| Some(sample.steps.saturating_mul(1000)))?;
+        seconds_at_rate(left.saturating_mul(1000), rate)
     }
 
-    /// Returns by how much the counter `of` has grown per second, from the sample with index `first` to the newest one.
-    fn slope(&self, first: usize, of: impl Fn(&WorkSample) -> Option<u64>) -> Option<u64> {
+    /// Returns by how much `counter` has grown per second, from the sample with index `first` to the newest one.
+    fn growth_per_second(&self, first: usize, counter: impl Fn(&WorkSample) -> Option<u64>) -> Option<u64> {
         let begin = self.samples.get(first)?;
         let end = self.samples.back()?;
-        per_second(of(end)?.saturating_sub(of(begin)?), end.at.0.saturating_sub(begin.at.0))
+        per_second(counter(end)?.saturating_sub(counter(begin)?), end.at.0.saturating_sub(begin.at.0))
     }
 }
 
@@ -160,7 +148,7 @@ pub(super) fn per_second(bytes: u64, elapsed_ms: i64) -> Option<u64> {
 }
 
 /// Returns the seconds that `bytes` take, rounded up; `None` at a standstill.
-pub(crate) fn seconds(bytes: u64, bytes_per_second: u64) -> Option<u64> {
+pub(crate) fn seconds_at_rate(bytes: u64, bytes_per_second: u64) -> Option<u64> {
     (bytes_per_second > 0).then(|| bytes.div_ceil(bytes_per_second))
 }
 
@@ -186,7 +174,7 @@ mod tests {
         work.on_progress(progress(&[(0, 100)]), Timestamp(0));
         assert_eq!(work.rate(), None);
         work.on_progress(progress(&[(50, 100)]), Timestamp(500));
-        assert_eq!((work.rate(), work.left()), (None, None));
+        assert_eq!((work.rate(), work.seconds_left()), (None, None));
     }
 
     #[test]
@@ -196,7 +184,7 @@ mod tests {
         work.on_progress(progress(&[(100, 1000), (300, 1000)]), Timestamp(1000));
         assert_eq!(work.dir_rate(0), Some(100));
         assert_eq!(work.rate(), Some(400));
-        assert_eq!(work.left(), Some(9));
+        assert_eq!(work.seconds_left(), Some(9));
     }
 
     #[test]
@@ -206,7 +194,7 @@ mod tests {
             let progress = Progress { phase: Phase::Applying, steps_done, steps_total: 60, ..Progress::default() };
             work.on_progress(progress, Timestamp(second * 1000));
         }
-        assert_eq!(work.left(), Some(10));
+        assert_eq!(work.seconds_left(), Some(10));
     }
 
     #[test]
@@ -215,10 +203,10 @@ mod tests {
         work.on_progress(progress(&[(0, 1000), (0, 1000)]), Timestamp(0));
         work.on_progress(progress(&[(500, 1000), (0, 1000)]), Timestamp(1000));
         assert_eq!(work.dir_rate(1), None);
-        assert_eq!(work.left(), Some(3));
+        assert_eq!(work.seconds_left(), Some(3));
         work.on_progress(progress(&[(1000, 1000), (0, 1000)]), Timestamp(2000));
         work.on_progress(progress(&[(1000, 1000), (500, 1000)]), Timestamp(3000));
-        assert_eq!(work.left(), Some(1));
+        assert_eq!(work.seconds_left(), Some(1));
     }
 
     #[test]
@@ -229,7 +217,7 @@ mod tests {
             work.on_progress(progress(&[(done, 100_000)]), Timestamp(second * 1000));
         }
         assert_eq!(work.rate(), Some(0));
-        assert_eq!(work.left(), None);
+        assert_eq!(work.seconds_left(), None);
         assert_eq!(work.mean_rate(), Some(333));
     }
 }

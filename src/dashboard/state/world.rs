@@ -8,7 +8,7 @@ use super::logs::Logs;
 use super::startup::WatchedStartup;
 use super::work::RunningWork;
 use crate::check::health::facts::ClusterHealth;
-use crate::dashboard::forms::plan::state::{ActiveChanges, TemporaryChange};
+use crate::dashboard::forms::plan::state::{ActiveChanges, RestorableChange};
 use crate::dashboard::panes::replicas::state::ClusterView;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::volumes;
@@ -23,35 +23,35 @@ use crate::present::offline::request::Request;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
-/// A plan that was made and stored.
+/// The newest plan for this broker's files, which the plan dialog shows.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct ShownPlan {
+pub struct CurrentPlan {
     pub plan: Arc<RecoveryPlan>,
-    pub sum: PlanSummary,
+    pub summary: PlanSummary,
     pub hash: String,
     /// The request that is repeated with another hand-over or Kafka version, unless a form has submitted the plan.
     pub request: Request,
-    pub made: Timestamp,
-    /// Why the plan is not stored, so that it cannot be applied.
-    pub unstored: Option<String>,
+    pub made_at: Timestamp,
+    /// A plan that is not stored cannot be applied.
+    pub why_not_stored: Option<String>,
     /// Whether a process used the log dirs during the scan. Such a plan cannot be applied.
-    pub was_in_use: bool,
-    /// Whether the plan was applied. It cannot be applied twice.
-    pub applied: bool,
+    pub were_dirs_in_use: bool,
+    /// A plan cannot be applied twice.
+    pub is_applied: bool,
 }
 
-impl ShownPlan {
+impl CurrentPlan {
     /// Returns a stored plan that was made while no process used the log dirs.
-    pub(crate) fn new(plan: Arc<RecoveryPlan>, hash: String, request: Request, made: Timestamp) -> Self {
-        let sum = PlanSummary::of(&plan);
-        Self { plan, sum, hash, request, made, unstored: None, was_in_use: false, applied: false }
+    pub(crate) fn new(plan: Arc<RecoveryPlan>, hash: String, request: Request, made_at: Timestamp) -> Self {
+        let summary = PlanSummary::of(&plan);
+        Self { plan, summary, hash, request, made_at, why_not_stored: None, were_dirs_in_use: false, is_applied: false }
     }
 
     /// Returns a plan that is applied without a dialog of its own.
-    pub(crate) fn applied(plan: Arc<RecoveryPlan>, hash: String, at: Timestamp) -> Self {
+    pub(crate) fn already_applied(plan: Arc<RecoveryPlan>, hash: String, at: Timestamp) -> Self {
         let request = plan.undoes.clone().map_or_else(|| Request::recovery(plan.hand_over), Request::Undo);
-        Self { applied: true, ..Self::new(plan, hash, request, at) }
+        Self { is_applied: true, ..Self::new(plan, hash, request, at) }
     }
 
     /// Returns the hand-over that the `A` key switches to. Only a recovery of the whole broker can mark a clean
@@ -70,13 +70,13 @@ impl ShownPlan {
     }
 }
 
-/// A job that has ended. It is kept until the session ends.
+/// The result of a *job*, the process that applies a plan. It is kept until the session ends.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FinishedJob {
     pub job: String,
     pub outcome: JobOutcome,
     /// The totals of the job's plan; `None` for a job of another session.
-    pub did: Option<PlanSummary>,
+    pub summary: Option<PlanSummary>,
     /// The state in which the job left the log dirs for the next startup.
     pub hand_over: Option<HandOver>,
     /// The quarantine dir that holds the removed bytes.
@@ -89,27 +89,25 @@ pub struct FinishedJob {
 pub struct KilledJob {
     pub job: String,
     /// The kind of the job's plan; `None` if the plan is no longer stored.
-    pub act: Option<PlanKind>,
-    /// The hash of the plan that the job was undoing.
+    pub plan_kind: Option<PlanKind>,
     pub undoes: Option<String>,
-    /// When krescue noticed that the process was gone.
-    pub at: Timestamp,
+    pub noticed_at: Timestamp,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct World {
-    pub choices: Vec<BrokerChoice>,
+    /// The brokers that were found on this host. `broker` is the one that is open.
+    pub found_brokers: Vec<BrokerChoice>,
     pub broker: Option<BrokerFacts>,
     pub logs: Logs,
-    /// When the log dirs were last listed.
-    pub listed: Option<Timestamp>,
+    pub listed_at: Option<Timestamp>,
     pub list_error: Option<String>,
-    pub plan: Option<ShownPlan>,
+    pub plan: Option<CurrentPlan>,
     /// The scan or job that runs or ran last.
     pub work: Option<RunningWork>,
-    pub ended: Option<FinishedJob>,
+    pub finished_job: Option<FinishedJob>,
     /// The job that was killed before this session, if nothing newer ran on these log dirs.
-    pub killed: Option<KilledJob>,
+    pub killed_job: Option<KilledJob>,
     pub retention: Option<Arc<RetentionFacts>>,
     pub volumes: Option<Arc<VolumesFacts>>,
     /// The startup that is being watched, or the last one.
@@ -117,27 +115,28 @@ pub struct World {
     /// The startup history, as read when the broker was last found stopped.
     pub past_startups: Option<StartupHistory>,
     pub cluster: ClusterView,
-    /// The description of the request to the cluster that is in progress.
-    pub admin_work: Option<String>,
-    pub(crate) changes: ActiveChanges,
-    /// The live changes of this session that make Kafka delete segments, oldest first.
-    pub freeing: Vec<Freeing>,
+    /// The text that describes the request to the cluster, until it is answered.
+    pub pending_admin_request: Option<String>,
+    /// The changes that krescue has made to the cluster's settings, and that are still in effect.
+    pub(crate) active_changes: ActiveChanges,
+    /// The space freed by each change of this session that makes Kafka delete segments, oldest first.
+    pub freed_space: Vec<Freeing>,
     /// The state of MirrorMaker 2; `None` until the first read ends.
     pub mirror: Option<MirrorRead>,
-    /// The measured scan rate on this host, in bytes per second.
-    pub measured_rate: Option<u64>,
-    /// The sums of the newest sample of the cluster, which the verdict reads in every frame.
+    /// The mean rate of the last scan, from which the duration of a startup is estimated.
+    pub scan_bytes_per_s: Option<u64>,
+    /// The totals of the newest sample of the cluster. They are kept because the verdict reads them in every frame.
     pub health: ClusterHealth,
 }
 
 impl World {
-    /// Checks whether a change was made to another cluster than the open broker's. A failover always is, so it never counts.
-    pub(crate) fn is_of_another_cluster(&self, change: &TemporaryChange) -> bool {
+    /// Checks whether a change that can be restored was made to another cluster than the open broker's. A failover
+    /// always changes another cluster, so it does not count: it is recognized by having no `restore_request`.
+    pub(crate) fn is_of_another_cluster(&self, change: &RestorableChange) -> bool {
         let cluster_id = self.broker.as_ref().and_then(|broker| broker.cluster_id.as_deref());
-        change.plan.restore_request().is_some() && change.plan.is_for_another(cluster_id)
+        change.plan.restore_request().is_some() && change.plan.is_for_other_cluster(cluster_id)
     }
 
-    /// Returns the startup history if the broker is stopped and a startup has failed.
     pub(crate) fn failed_startups(&self) -> Option<&StartupHistory> {
         let history = self.past_startups.as_ref()?;
         let supervision = &history.supervision;
@@ -159,37 +158,36 @@ impl World {
     }
 
     /// Checks whether a broker is open, and is not known to be stopped.
-    pub(crate) fn may_be_running(&self) -> bool {
+    pub(crate) fn may_broker_be_running(&self) -> bool {
         self.broker.is_some() && !self.is_broker_down()
     }
 
-    /// Checks whether the running broker has taken a log dir offline.
-    pub(crate) fn is_offline(&self, dir: &std::path::Path) -> bool {
-        let row = (self.volumes.as_ref()).and_then(|facts| volumes::state::row_of(&facts.report, dir));
+    pub(crate) fn is_dir_offline(&self, dir: &std::path::Path) -> bool {
+        let row = self.volumes.as_ref().and_then(|facts| volumes::state::report_row_of(&facts.report, dir));
         row.is_some_and(|row| row.state == crate::plan::volumes::LogDirState::Offline)
     }
 
-    /// Returns the startup that is in progress.
-    pub(crate) fn is_starting(&self) -> Option<&WatchedStartup> {
-        self.startup.as_ref().filter(|startup| startup.goes_on())
+    pub(crate) fn startup_in_progress(&self) -> Option<&WatchedStartup> {
+        self.startup.as_ref().filter(|startup| startup.is_in_progress())
     }
 
     /// Checks whether the broker has started, and its files are being sampled.
-    pub(crate) fn is_live(&self) -> bool {
-        self.logs.sample.is_some() && self.is_starting().is_none() && !self.logs.node_kind.is_controller()
+    pub(crate) fn is_broker_sampled(&self) -> bool {
+        self.logs.sample.is_some() && self.startup_in_progress().is_none() && !self.logs.node_kind.is_controller()
     }
 
-    pub fn running(&self) -> Option<&RunningWork> {
-        self.work.as_ref().filter(|work| work.runs())
+    pub fn running_work(&self) -> Option<&RunningWork> {
+        self.work.as_ref().filter(|work| work.is_running())
     }
 
-    /// Returns the running scan or job that the operator asked for. The automatic check blocks nothing, so it does not count.
-    pub(crate) fn busy(&self) -> Option<&RunningWork> {
-        if self.logs.is_check_scanning() { None } else { self.running() }
+    /// Returns the running scan or job that the operator asked for. The scan of the automatic preflight does not count.
+    pub(crate) fn requested_work(&self) -> Option<&RunningWork> {
+        if self.logs.is_check_scanning() { None } else { self.running_work() }
     }
 
-    /// Checks whether a scan, a job or a request to the cluster is under way, or a job is about to start.
-    pub(crate) fn has_requested_work(&self) -> bool {
-        self.busy().is_some() || self.logs.check.is_at_gate || self.admin_work.is_some()
+    /// Checks whether a scan, a job or a request to the cluster is under way, or a confirmed plan is being compared
+    /// with the disk just before its job starts (`is_at_gate`).
+    pub(crate) fn is_busy(&self) -> bool {
+        self.requested_work().is_some() || self.logs.check.is_at_gate || self.pending_admin_request.is_some()
     }
 }

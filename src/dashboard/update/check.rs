@@ -2,8 +2,7 @@
 //! beginning and end of a crash loop.
 //!
 //! The *check* is the automatic `krescue preflight`. It never changes the pane, a dialog or a plan that is on screen.
-//! Its *advice* is the next step, and its *outline* lists the *route*, which is all steps to a serving broker. `touch`
-//! makes a table sort its rows again before the next frame.
+//! Its *advice* is the next step, and its *outline* lists the *route*, which is all steps to a serving broker.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -11,11 +10,11 @@ use std::sync::Arc;
 use super::work::finish_scan;
 use crate::check::health::diagnosis::{DiagnosisRun, Harm};
 use crate::check::health::facts::ClusterHealth;
-use crate::check::report::{HostReport, Stage};
+use crate::check::report::{HostReport, ReportStage};
 use crate::check::verdict::{StartVerdict, StartupImpact};
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
-use crate::dashboard::forms::route::state::RouteTask;
+use crate::dashboard::forms::route::state::RouteEffect;
 use crate::dashboard::forms::{next_step, route};
 use crate::dashboard::panes::{segments, volumes};
 use crate::dashboard::state::State;
@@ -26,7 +25,7 @@ use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::work::{RunningWork, WorkKind};
 use crate::dashboard::verdict::host::is_before_serving;
 use crate::dashboard::verdict::stopped;
-use crate::dashboard::verdict::wording::{dir_label, gist, place, sentence};
+use crate::dashboard::verdict::wording::{dir_label, problem_place, sentence, short_statement};
 use crate::engine::JobOutcome;
 use crate::plan::preflight::{Problem, freed_threshold};
 use crate::plan::{RecoveryPlan, Verdict};
@@ -39,15 +38,15 @@ use crate::terms::Timestamp;
 /// How many preflight problems get a log line. The Recovery pane lists all of them.
 const MAX_LOGGED_PROBLEMS: usize = 10;
 
-/// A crash loop has ended if its broker has stayed down or up for this many ms, and no restart is known to be coming.
-const QUIET_MS: i64 = 8_000;
+/// A crash loop has ended if its broker has stayed down or up for this many ms, and no restart is expected.
+const LOOP_END_MS: i64 = 8_000;
 /// A broker that fails again within this many ms is in the same loop.
-const PAUSE_MS: i64 = 120_000;
+const LOOP_RESUME_MS: i64 = 120_000;
 /// Startups that have failed this often in a row are a loop, if the next one is bound to fail too.
 const MIN_FAILURES: usize = 2;
 
 /// Takes the newest facts about the broker. A start or a stop makes the results of earlier scans outdated.
-pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Effects) {
+pub(super) fn on_broker_opened(state: &mut State, broker: BrokerFacts, effects: &mut Effects) {
     let is_down = broker.broker_state == BrokerRunState::Down;
     let was_down = state.world.broker_state().map(|broker_state| *broker_state == BrokerRunState::Down);
     // A quick restart can fall between two polls.
@@ -74,9 +73,9 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ef
 /// Sums up a sample of the cluster, and logs it if it is the first or differs from the last one.
 pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects: &mut Effects) {
     let world = &mut state.world;
-    let before = std::mem::replace(&mut world.health, ClusterHealth::of(facts));
-    let is_first = world.cluster.facts.is_none() || world.cluster.lost.is_some();
-    if is_first || world.health.differs_from(&before) {
+    let old_health = std::mem::replace(&mut world.health, ClusterHealth::of(facts));
+    let is_first = world.cluster.facts.is_none() || world.cluster.unreachable_since.is_some();
+    if is_first || world.health.differs_notably_from(&old_health) {
         let verb = if is_first { "answers" } else { "changed" };
         let text = format!("The cluster {verb}: {}.", world.health.summary());
         effects.push(Effect::log(NoticeLevel::Note, text));
@@ -85,24 +84,24 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
 
 /// Takes the diagnoses of the running broker, and logs each new one with its whole step.
 pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut Effects) {
-    let known = state.world.logs.diagnoses();
-    for new in found.diagnoses.iter().filter(|new| known.iter().all(|old| old.step() != new.step())) {
+    let earlier = state.world.logs.diagnoses();
+    for new in found.diagnoses.iter().filter(|new| earlier.iter().all(|old| old.step() != new.step())) {
         let level = if new.harm == Harm::Note { NoticeLevel::Note } else { NoticeLevel::Warn };
         effects.push(Effect::log(level, format!("{} {}", new.reason, new.step_text())));
     }
-    state.world.logs.check.diagnosed = Some(found);
+    state.world.logs.check.diagnosis_run = Some(found);
 }
 
 /// Logs the first of the polls that get no answer.
 pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Effects) {
-    if state.world.cluster.lost.is_none() {
+    if state.world.cluster.unreachable_since.is_none() {
         let text = format!("No answer from the cluster. {}", sentence(cause));
         effects.push(Effect::log(NoticeLevel::Warn, text));
     }
 }
 
-/// Asking for a new check of a stopped broker dismisses its earlier startup failures.
-pub(super) fn on_action(state: &mut State, action: &Action) {
+/// Dismisses the earlier startup failures of a stopped broker if the operator asks for a new check.
+pub(super) fn dismiss_failures_on_refresh(state: &mut State, action: &Action) {
     if matches!(action, Action::Refresh) && state.world.is_broker_down() {
         state.world.logs.check.failures_dismissed_at = Some(state.now);
     }
@@ -111,7 +110,7 @@ pub(super) fn on_action(state: &mut State, action: &Action) {
 /// Keeps the present verdict on screen while the dashboard repeats the check of a stopped broker.
 pub(super) fn on_recheck_due(state: &mut State) {
     if state.frozen.is_none() && state.world.is_broker_down() {
-        let verdict = stopped::of_disk(state);
+        let verdict = stopped::verdict_from_check(state);
         state.world.logs.hold_verdict(verdict);
     }
 }
@@ -120,20 +119,20 @@ pub(super) fn on_started(state: &mut State) {
     state.world.logs.on_check_started();
     // A recovery must not reuse a plan that is older than the check.
     if state.view.all_overlays().next().is_none() {
-        state.world.plan.take_if(|shown| !shown.applied);
+        state.world.plan.take_if(|shown| !shown.is_applied);
     }
 }
 
 pub(super) fn on_scan_started(state: &mut State, at: Timestamp) {
-    state.world.logs.on_check_scan_started(state.session.forbidden().is_some());
+    state.world.logs.on_check_scan_started(state.session.read_only_reason().is_some());
     state.world.work = Some(RunningWork::new(WorkKind::Scan, at));
-    state.view.table.touch();
+    state.view.recovery_table.mark_outdated();
 }
 
 pub(super) fn on_scanned(state: &mut State, plan: &Arc<RecoveryPlan>, effects: &mut Effects) {
     finish_scan(state, JobOutcome::Done);
     state.world.logs.on_check_scanned(plan, state.now);
-    effects.push(summary(state, plan));
+    effects.push(summary_line(state, plan));
 }
 
 pub(super) fn on_stopped(state: &mut State, effects: &mut Effects) {
@@ -158,54 +157,55 @@ pub(super) fn on_report(
     advice: Option<Arc<BrokerAdvice>>,
     effects: &mut Effects,
 ) {
-    if report.stage == Stage::Rules && !state.world.may_be_running() {
+    if report.stage == ReportStage::RulesOnly && !state.world.may_broker_be_running() {
         let problems = report.problems.iter().filter(|problem| StartupImpact::of(problem) != StartupImpact::Note);
         on_rules(state, problems.cloned().collect(), effects);
     }
-    state.view.volumes.loads.on_pressures(&report.pressure);
+    state.view.volumes.projections.on_pressures(&report.pressure);
     let outline = advice.as_ref().and_then(|advice| advice.outline.clone());
     state.world.logs.on_report(report, advice);
-    follow_crash_loop(state, effects);
+    update_crash_loop(state, effects);
     // Keep the shown route if it is the preview for after a stop, or if a confirmed run is in the middle of a step.
-    let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
-    if outline.is_some() && !state.must_stop() && !is_in_step {
+    let is_in_step = state.active_run().is_some_and(|active| active.phase.step_in_progress().is_some());
+    if outline.is_some() && !state.must_stop_broker() && !is_in_step {
         state.view.route.outline = outline;
-        route::run::finish_if_settled(state, effects);
+        route::run::finish_if_limit_was_set(state, effects);
     }
-    state.view.table.touch();
+    state.view.recovery_table.mark_outdated();
     next_step::on_advised(state, effects);
 }
 
+/// Keeps and logs the problems that the preflight rules have found before the scan.
 fn on_rules(state: &mut State, problems: Arc<[Problem]>, effects: &mut Effects) {
     let world = &mut state.world;
-    effects.extend(new_problems(world.logs.rule_problems().unwrap_or_default(), &problems));
-    world.logs.on_rules(problems);
+    effects.extend(new_problem_lines(world.logs.rule_problems().unwrap_or_default(), &problems));
+    world.logs.set_rule_problems(problems);
     let mut measured = world.volumes.iter().flat_map(|facts| &facts.report.rows);
-    // A log dir has left the configuration.
-    if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
-        volumes::update::read(state, effects);
-        segments::update::read(state, effects);
+    // A log dir has left the configuration, so the sizes and the segments are read again.
+    if measured.any(|row| world.logs.dir_index(&row.facts.dir).is_none()) {
+        volumes::update::start_walk(state, effects);
+        segments::update::read_facts(state, effects);
     }
 }
 
 /// Returns a log line for each problem that the previous run of the rules did not report.
-fn new_problems(before: &[Problem], problems: &[Problem]) -> Vec<Effect> {
+fn new_problem_lines(previous: &[Problem], problems: &[Problem]) -> Vec<Effect> {
     let worst = problems.iter().take(MAX_LOGGED_PROBLEMS);
-    let new = worst.filter(|problem| !before.contains(problem));
+    let new = worst.filter(|problem| !previous.contains(problem));
     new.filter_map(|problem| {
         let level = match StartupImpact::of(problem) {
             StartupImpact::Fatal | StartupImpact::DataLoss | StartupImpact::Damage => NoticeLevel::Error,
             StartupImpact::Warning | StartupImpact::Unchecked => NoticeLevel::Warn,
             StartupImpact::Note => return None,
         };
-        let text = gist(&problem.finding);
-        let place = place(problem).map_or_else(String::new, |place| format!("{place}: "));
-        Some(Effect::Log { target: LogLineSource::Finding, level, text: format!("{place}{text}") })
+        let text = short_statement(&problem.finding);
+        let place = problem_place(problem).map_or_else(String::new, |place| format!("{place}: "));
+        Some(Effect::Log { source: LogLineSource::Finding, level, text: format!("{place}{text}") })
     })
     .collect()
 }
 
-fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
+fn summary_line(state: &State, plan: &RecoveryPlan) -> Effect {
     let logs = &state.world.logs;
     let verdict = logs.start_verdict().unwrap_or(StartVerdict::StartWithCare);
     let scanned = plan.partitions().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
@@ -218,85 +218,97 @@ fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
 }
 
 /// Decides whether a crash loop has begun or ended. The screen shows the loop as one steady state, although the broker
-/// is down and starting by turns.
-pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
+/// is down and starting by turns. A loop that ends because the broker came up is kept as `paused`, since it may resume.
+pub(super) fn update_crash_loop(state: &mut State, effects: &mut Effects) {
+    // A replayed recording runs no check.
     if !state.world.logs.has_check() {
         return;
     }
     if let Some(LifecyclePhase::Launching(at)) = state.world.logs.check.lifecycle.map(|lifecycle| lifecycle.phase) {
         state.world.logs.loop_watch.on_launch(at);
     }
-    let known = state.world.logs.crash_loop().cloned();
-    let current = match (sign_of_loop(state), known.clone()) {
+    let previous = state.world.logs.crash_loop().cloned();
+    let current = match (detect_loop(state), previous.clone()) {
         // Keep the first text of the cause. A starting and a stopped broker describe the same cause differently.
-        (Some(seen), Some(known)) => Some(CrashLoop { seen_at: seen.seen_at, stop: known.stop.or(seen.stop), ..known }),
-        (Some(seen), None) => Some(seen),
-        (None, Some(known)) => still_looping(state, known),
-        (None, None) => resumed(state),
+        (Some(new), Some(old)) => {
+            Some(CrashLoop { seen_at: new.seen_at, stop_command: old.stop_command.or(new.stop_command), ..old })
+        }
+        (Some(new), None) => Some(new),
+        (None, Some(old)) => continued_loop(state, old),
+        (None, None) => resumed_loop(state),
     };
-    let has_begun = known.is_none() && current.is_some();
-    let has_ended = known.is_some() && current.is_none();
+    let has_begun = previous.is_none() && current.is_some();
+    let has_ended = previous.is_some() && current.is_none();
     if current.is_some() {
         state.world.logs.loop_watch.paused = None;
     } else if has_ended && !state.world.is_broker_down() {
-        state.world.logs.loop_watch.paused = known;
+        state.world.logs.loop_watch.paused = previous;
     }
     state.world.logs.loop_watch.current = current;
     if has_begun {
         // The notice of the last failure would repeat the verdict.
         state.view.notice.take_if(|notice| notice.level == NoticeLevel::Error);
     } else if has_ended && state.world.is_broker_down() {
-        // The last check may have had no outline, because its step was the stop.
+        // A check that advised stopping the loop may have no outline, so a new check must provide the route.
         if state.world.logs.advice().is_some_and(|advice| advice.outline.is_none()) {
-            effects.push(Effect::Route(RouteTask::CheckAgain));
+            effects.push(Effect::Route(RouteEffect::CheckAgain));
         }
         state.view.route.outline = state.world.logs.advice().and_then(|advice| advice.outline.clone());
     }
-    route::open::follow_preview(state, effects);
+    route::open::request_preview_if_due(state, effects);
 }
 
 /// Returns a crash loop if there is evidence of one now: the check advises ending a loop, or repeated startups have
-/// failed and the current one meets a full log dir or another known cause.
-fn sign_of_loop(state: &State) -> Option<CrashLoop> {
+/// failed and the current one meets a full log dir or a *hazard*, which is a known reason to stop it. Evidence from
+/// before this dashboard's own stop of the broker does not count.
+fn detect_loop(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;
     if let Some(advice) = logs.advice().filter(|advice| logs.loop_watch.is_after_own_stop(advice.at))
-        && let StepKind::EndCrashLoop(stop) = &advice.step.kind
+        && let StepKind::EndCrashLoop(stop_command) = &advice.step.kind
     {
-        let cause = if logs.crash_loop().is_none() { stopped::cause_of_loop(state) } else { String::new() };
-        let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
-        return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: advice.at });
+        // An ongoing loop keeps its first cause, so none is worked out for it.
+        let cause = if logs.crash_loop().is_none() { stopped::crash_loop_cause(state) } else { String::new() };
+        let forbids_start = logs.start_verdict() == Some(StartVerdict::DoNotStart);
+        return Some(CrashLoop {
+            cause,
+            is_start_forbidden: forbids_start,
+            stop_command: stop_command.clone(),
+            seen_at: advice.at,
+        });
     }
-    let Some(startup) = world.is_starting().filter(|startup| logs.loop_watch.is_after_own_stop(startup.seen)) else {
-        return quick_failures(state);
+    let Some(startup) =
+        world.startup_in_progress().filter(|startup| logs.loop_watch.is_after_own_stop(startup.first_seen_at))
+    else {
+        return detect_quick_failures(state);
     };
-    if startup.history.failed.len().max(logs.loop_watch.failures) < MIN_FAILURES {
+    if startup.history.failed.len().max(logs.loop_watch.failed_startups) < MIN_FAILURES {
         return None;
     }
     // A startup may fail before its check has ended.
     let hazard = state.startup_hazard();
     let cause = match full_dir(state) {
-        Some(dir) if hazard.is_some() || logs.loop_watch.failures >= MIN_FAILURES => {
+        Some(dir) if hazard.is_some() || logs.loop_watch.failed_startups >= MIN_FAILURES => {
             format!("Log dir {} is full.", dir_label(world, dir))
         }
         _ => hazard?.reason.clone(),
     };
-    let stop = logs.startup_check().and_then(|check| check.stop_command.clone());
-    Some(CrashLoop { cause, is_forbidden: hazard.is_some(), stop, seen_at: state.now })
+    let stop_command = logs.startup_check().and_then(|check| check.stop_command.clone());
+    Some(CrashLoop { cause, is_start_forbidden: hazard.is_some(), stop_command, seen_at: state.now })
 }
 
 /// Returns the loop of startups that fail on a full volume so soon that none is seen in progress.
-fn quick_failures(state: &State) -> Option<CrashLoop> {
+fn detect_quick_failures(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let LifecyclePhase::Launching(at) = world.logs.check.lifecycle?.phase else { return None };
-    if world.logs.loop_watch.launches.len() <= MIN_FAILURES || state.now.0 - at.0 >= QUIET_MS {
+    if world.logs.loop_watch.launches.len() <= MIN_FAILURES || state.now.0 - at.0 >= LOOP_END_MS {
         return None;
     }
     let cause = format!("Log dir {} is full.", dir_label(world, full_dir(state)?));
-    Some(CrashLoop { cause, is_forbidden: false, stop: None, seen_at: at })
+    Some(CrashLoop { cause, is_start_forbidden: false, stop_command: None, seen_at: at })
 }
 
-/// Returns a log dir that has no more room than a failed startup frees by itself.
+/// Returns a log dir that is full, apart from the little space that a failed startup frees by deleting stale files.
 fn full_dir(state: &State) -> Option<&Path> {
     let mut dirs = state.world.volumes.iter().flat_map(|facts| &facts.report.rows).map(|row| &row.facts);
     let full = dirs.find(|facts| facts.space.is_some_and(|space| space.free < freed_threshold(space.total)))?;
@@ -304,33 +316,33 @@ fn full_dir(state: &State) -> Option<&Path> {
 }
 
 /// Returns the last loop if its broker has served for a moment, and is down again on a volume that is still full.
-fn resumed(state: &State) -> Option<CrashLoop> {
+fn resumed_loop(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let paused = world.logs.loop_watch.paused.as_ref()?;
-    let is_recent = state.now.0 - paused.seen_at.0 < PAUSE_MS;
+    let is_recent = state.now.0 - paused.seen_at.0 < LOOP_RESUME_MS;
     if !world.is_broker_down() || !is_recent || full_dir(state).is_none() {
         return None;
     }
     Some(CrashLoop { seen_at: state.now, ..paused.clone() })
 }
 
-/// Returns the `known` loop unless its cause is gone, or its broker has stayed down or up for `QUIET_MS`.
-fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
+/// Returns the `ongoing` loop unless its cause is gone, or its broker has stayed down or up for `LOOP_END_MS`.
+fn continued_loop(state: &State, ongoing: CrashLoop) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;
-    let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
+    let has_timed_out = state.now.0 - ongoing.seen_at.0 >= LOOP_END_MS;
     if world.is_broker_down() {
-        let is_cured =
-            known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
+        let is_cured = ongoing.is_start_forbidden
+            && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
         let has_step = logs.advice().is_some();
-        return if has_step && (is_quiet || is_cured) { None } else { Some(known) };
+        return if has_step && (has_timed_out || is_cured) { None } else { Some(ongoing) };
     }
-    let may_succeed = known.is_forbidden && logs.startup_check().is_some_and(|check| check.hazards.is_empty());
-    if world.is_starting().is_some() && may_succeed {
+    let may_succeed = ongoing.is_start_forbidden && logs.startup_check().is_some_and(|check| check.hazards.is_empty());
+    if world.startup_in_progress().is_some() && may_succeed {
         return None;
     }
     if is_before_serving(state) {
-        return Some(CrashLoop { seen_at: state.now, ..known });
+        return Some(CrashLoop { seen_at: state.now, ..ongoing });
     }
-    (!is_quiet).then_some(known)
+    (!has_timed_out).then_some(ongoing)
 }

@@ -1,5 +1,4 @@
-//! The small changes of the state that many panes and forms make. `touch` makes a table filter and sort its rows again
-//! before the next frame, and `tell` shows a notice in the footer.
+//! The small changes of the state that many panes and forms make: notices, filters, the command line and quitting.
 
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::{Effect, Effects};
@@ -10,13 +9,13 @@ use crate::dashboard::kit::Filter;
 use crate::dashboard::panes::cluster_volumes;
 use crate::dashboard::query::Query;
 use crate::dashboard::state::notice::{NOTICE_MS, NoticeLevel};
-use crate::dashboard::state::{Frozen, State};
+use crate::dashboard::state::{FrozenScreen, State};
 
 /// Checks whether the pane in front shows answers of the cluster.
 pub(super) fn shows_cluster(state: &State) -> bool {
-    let is_open = state.world.broker.is_some() || state.world.list_error.is_some();
+    let is_inspected = state.world.broker.is_some() || state.world.list_error.is_some();
     state.view.pane == PaneId::Replicas
-        || (state.view.pane == PaneId::Overview && is_open)
+        || (state.view.pane == PaneId::Overview && is_inspected)
         || cluster_volumes::rows::is_in_front(state)
 }
 
@@ -24,9 +23,9 @@ pub(super) fn expire_notice(state: &mut State) {
     state.view.notice.take_if(|notice| state.now.0.saturating_sub(notice.at.0) > NOTICE_MS);
 }
 
-/// Shows a notice and writes it to the log.
+/// Shows a notice in the footer and writes it to the Log pane.
 pub(crate) fn notify(state: &mut State, effects: &mut Effects, level: NoticeLevel, text: &str) {
-    state.view.tell(level, text, state.now);
+    state.view.show_notice(level, text, state.now);
     effects.push(Effect::log(level, text));
 }
 
@@ -36,87 +35,84 @@ pub(super) fn open_help(state: &mut State) {
 
 /// Saves the screen, unless the viewer's records are on it.
 pub(crate) fn save_screen(state: &mut State, effects: &mut Effects) {
-    if state.view.viewer.is_none() {
+    if state.view.record_viewer.is_none() {
         return effects.push(Effect::SaveScreen);
     }
     let text = "A saved screen never holds records. Press E in the viewer to export them.";
-    state.view.tell(NoticeLevel::Warn, text, state.now);
+    state.view.show_notice(NoticeLevel::Warn, text, state.now);
 }
 
 pub(crate) fn open_command(state: &mut State) {
-    begin_command(state, String::new());
+    open_command_with(state, String::new());
 }
 
-/// Opens the command line with the start of a command.
-pub(super) fn begin_command(state: &mut State, start: String) {
-    let candidates = command::parse::complete(&start, state);
-    let line = CommandInput { candidates, input: tui_input::Input::new(start), ..CommandInput::default() };
-    state.view.overlays.push(Overlay::Command(line));
+pub(super) fn open_command_with(state: &mut State, start: String) {
+    let completions = command::parse::complete(&start, state);
+    let line = CommandInput { completions, input: tui_input::Input::new(start), ..CommandInput::default() };
+    state.view.overlays.push(Overlay::CommandLine(line));
 }
 
-/// Filters the table of the pane in front by `text`.
 pub(crate) fn set_filter(state: &mut State, text: &str) {
     apply_filter(state, Filter::new(text));
 }
 
-/// Gives the table of the pane in front a filter.
+/// Gives the table of the pane in front a filter. It filters and sorts its rows before the next frame.
 pub(super) fn apply_filter(state: &mut State, filter: Filter) {
     let view = &mut state.view;
     match view.pane {
         PaneId::Replicas => {
             view.replicas.filter = filter;
-            view.replicas.touch();
+            view.replicas.invalidate();
         }
         PaneId::Segments => {
             view.segments.filter = filter;
-            view.segments.touch();
+            view.segments.mark_outdated();
         }
         PaneId::Volumes => {
             view.volumes.filter = filter;
-            view.volumes.touch();
+            view.volumes.invalidate();
         }
         PaneId::Mirror => {
             view.mirror.filter = filter;
-            view.mirror.touch();
+            view.mirror.invalidate();
         }
         PaneId::KafkaLog if let Some(page) = &mut view.kafka_log => page.set_filter(filter),
         _ => {
-            view.table.filter = filter;
-            view.table.touch();
+            view.recovery_table.filter = filter;
+            view.recovery_table.mark_outdated();
         }
     }
 }
 
-pub(crate) fn filter(state: &State) -> &Filter {
+pub(crate) fn active_filter(state: &State) -> &Filter {
     match state.view.pane {
         PaneId::Replicas => &state.view.replicas.filter,
         PaneId::Segments => &state.view.segments.filter,
         PaneId::Volumes => &state.view.volumes.filter,
         PaneId::Mirror => &state.view.mirror.filter,
         PaneId::KafkaLog if let Some(page) = &state.view.kafka_log => &page.filter,
-        _ => &state.view.table.filter,
+        _ => &state.view.recovery_table.filter,
     }
 }
 
-/// Quits, or asks what to do with the running work.
-pub(crate) fn quit(state: &mut State, effects: &mut Effects) {
-    if state.world.busy().is_none() && state.route_run().is_none() {
+pub(crate) fn quit_or_confirm(state: &mut State, effects: &mut Effects) {
+    if state.world.requested_work().is_none() && state.active_run().is_none() {
         effects.push(Effect::Quit);
-    } else if !matches!(state.view.top(), Some(Overlay::Quit)) {
-        state.view.overlays.push(Overlay::Quit);
+    } else if !matches!(state.view.top_overlay(), Some(Overlay::QuitQuestion)) {
+        state.view.overlays.push(Overlay::QuitQuestion);
     }
 }
 
 /// Freezes the screen on a copy of the current facts, or resumes the live ones.
-pub(crate) fn freeze(state: &mut State) {
+pub(crate) fn toggle_freeze(state: &mut State) {
     state.frozen = match state.frozen.take() {
         Some(_) => None,
-        None => Some(Box::new(Frozen { world: state.world.clone(), since: state.now })),
+        None => Some(Box::new(FrozenScreen { world: state.world.clone(), since: state.now })),
     };
-    state.view.table.touch();
-    state.view.replicas.touch();
-    state.view.volumes.touch();
-    state.view.mirror.touch();
+    state.view.recovery_table.mark_outdated();
+    state.view.replicas.invalidate();
+    state.view.volumes.invalidate();
+    state.view.mirror.invalidate();
 }
 
 pub(super) fn toggle_mouse(state: &mut State) {
@@ -126,9 +122,9 @@ pub(super) fn toggle_mouse(state: &mut State) {
     } else {
         "The mouse is on."
     };
-    state.view.tell(NoticeLevel::Note, text, state.now);
+    state.view.show_notice(NoticeLevel::Note, text, state.now);
 }
 
-pub(crate) fn ask(question: Query, effects: &mut Effects) {
-    effects.push(Effect::Ask(question));
+pub(crate) fn send_query(query: Query, effects: &mut Effects) {
+    effects.push(Effect::Query(query));
 }

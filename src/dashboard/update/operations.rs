@@ -1,12 +1,15 @@
 //! Starts the operations, such as a scan or a truncation, and the reports that the operator asks for.
 //!
-//! An operation that changes files only opens a plan; the plan dialog applies it.
+//! An operation that changes files only opens a plan; the plan dialog applies it. An `Ask*` operation lacks an
+//! argument, so it opens a form or the command line.
 
-use super::common::{ask, begin_command, notify};
+use super::common::{notify, open_command_with, send_query};
 use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::open::{self, clean_up, is_planned, plan, send, whole_recovery};
+use crate::dashboard::forms::plan::open::{
+    self, can_reuse_plan, plan_offline, plan_without_dialog, request_cleanup, whole_recovery_request,
+};
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::forms::{free_space, move_replica, plan, recover, truncate};
 use crate::dashboard::panes::{records, segments};
@@ -14,9 +17,9 @@ use crate::dashboard::query::{Query, QueryAnswer, ReportCommand, ReportKind};
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::view::Pending;
+use crate::dashboard::state::view::PendingAction;
 use crate::dashboard::state::work::WorkKind;
-use crate::dashboard::state::world::ShownPlan;
+use crate::dashboard::state::world::CurrentPlan;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::{operation, selection};
 use crate::plan::balance::DEFAULT_TOLERANCE;
@@ -27,92 +30,89 @@ use crate::present::offline::effect::startup_text;
 use crate::present::offline::request::{RecoverRequest, Request};
 use crate::terms::{TopicPartition, shell};
 
-/// Starts an action, or reports why it is not available.
-pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effects) {
-    if let Some(why) = operation::rules::refusal(state, &act) {
+pub(super) fn on_operation(state: &mut State, requested: Operation, effects: &mut Effects) {
+    if let Some(why) = operation::rules::refusal(state, &requested) {
         notify(state, effects, NoticeLevel::Warn, &why);
         return;
     }
-    match act {
+    match requested {
         Operation::Scan => {
             show_scan(state);
-            send(state, whole_recovery(state), effects);
+            plan_without_dialog(state, whole_recovery_request(state), effects);
         }
         Operation::Verify(target) => verify(state, &target, effects),
         Operation::VerifySkipped => {
             state.view.pane = PaneId::Recovery;
-            open::verify(state, VerifyScope::Skipped, effects);
+            open::start_verify(state, VerifyScope::Skipped, effects);
         }
         Operation::Preflight => {
             state.view.pane = PaneId::Recovery;
-            let text = "Checking for problems that would stop startup.";
-            notify(state, effects, NoticeLevel::Note, text);
+            notify(state, effects, NoticeLevel::Note, "Checking for problems that would stop startup.");
             effects.push(Effect::Preflight);
         }
-        Operation::Plan(request) => plan(state, *request, effects),
+        Operation::Plan(request) => plan_offline(state, *request, effects),
         Operation::PlanWithOptions { request, bootstrap } => {
-            open::submit(state, Submission::Plan { request: *request, bootstrap }, effects);
+            open::submit_and_wait(state, Submission::Plan { request: *request, bootstrap }, effects);
         }
-        Operation::Recover(target) => recover(state, &target, effects),
-        Operation::Decide(id, on_loss) => decide(state, id, on_loss, effects),
-        Operation::Balance => balance(state, effects),
-        Operation::AskFree => free_space::update::open(state, None, None, effects),
+        Operation::Recover(target) => plan_recovery(state, &target, effects),
+        Operation::Repair(id, on_loss) => plan_decision(state, id, on_loss, effects),
+        Operation::Balance => plan_balance(state, effects),
+        Operation::AskFreeSpace => free_space::update::open(state, None, None, effects),
         Operation::CleanUp(request) => {
-            let on = selection::selected_volume(state);
-            clean_up(state, CleanupRequest { on, ..*request }, effects);
+            let volume = selection::selected_log_dir(state);
+            request_cleanup(state, CleanupRequest { volume_dir: volume, ..*request }, effects);
         }
-        Operation::Change(request) => plan_change(state, request, effects),
-        Operation::Failover(request) => open::ask_brokers(state, Effect::PlanFailover(request), effects),
-        Operation::AskRetention(_) if operation::admin::has_retention_form(state) => {
-            state.follow_with(Action::OpenForm(FormKind::Retention));
+        Operation::ChangeCluster(request) => plan_change(state, request, effects),
+        Operation::Failover(request) => open::start_admin_planning(state, Effect::PlanFailover(request), effects),
+        Operation::AskRetention(_) if operation::admin::uses_retention_form(state) => {
+            state.queue_action(Action::OpenForm(FormKind::Retention));
         }
-        Operation::AskRetention(topic) => begin_command(state, format!("retention {topic} set retention.ms=")),
-        Operation::AskMove(name) => ask_move(state, &name),
-        Operation::AskDonor(name) => begin_command(state, format!("salvage {} --from ", shell::quote(&name))),
-        Operation::AskCommand(start) => begin_command(state, start),
-        Operation::Records(partition, place) => records::update::open_at(state, partition, &place, effects),
+        Operation::AskRetention(topic) => open_command_with(state, format!("retention {topic} set retention.ms=")),
+        Operation::AskMoveTarget(name) => open_move_form(state, &name),
+        Operation::AskDonor(name) => open_command_with(state, format!("salvage {} --from ", shell::quote(&name))),
+        Operation::PrefillCommand(start) => open_command_with(state, start),
+        Operation::ShowRecords(partition, place) => records::update::open_at(state, partition, &place, effects),
         Operation::Export(partition, from) => records::update::open_export(state, partition, from, effects),
         Operation::Report(report) => open_report(state, report, effects),
-        Operation::SaveDeleted(arguments) => save_deleted(state, arguments, effects),
-        Operation::ListKept => {
-            state.view.pending = Pending::ShowKept;
-            let text = "Reading the applied plans…";
-            state.view.tell(NoticeLevel::Note, text, state.now);
-            effects.push(Effect::ListKept);
+        Operation::SaveDeleted(arguments) => save_deleted_segments(state, arguments, effects),
+        Operation::ListAppliedPlans => {
+            state.view.pending = PendingAction::ShowAppliedPlans;
+            state.view.show_notice(NoticeLevel::Note, "Reading the applied plans…", state.now);
+            effects.push(Effect::ListAppliedPlans);
         }
-        Operation::AskTruncate(id) => {
+        Operation::AskTruncateOffset(id) => {
             let name = state.world.logs.row(id).map(|row| row.dir_name.clone());
             truncate::open_truncate(state, name, effects);
         }
-        Operation::Truncate(id, to) => truncate(state, id, to, effects),
-        Operation::Leave(id) => postpone(state, id, effects),
-        Operation::ShowPlan => open::open_offline(state, effects),
-        Operation::Stop => stop(state, effects),
-        Operation::Arm => plan::update::enable_by_command(state, effects),
-        Operation::Disarm => {
-            state.session.disarm();
+        Operation::Truncate(id, target) => plan_truncation(state, id, target, effects),
+        Operation::Postpone(id) => postpone(state, id, effects),
+        Operation::ShowPlan => open::show_offline_plan(state, effects),
+        Operation::StopWork => stop_work(state, effects),
+        Operation::EnableWrites => plan::update::on_write_command(state, effects),
+        Operation::DisableWrites => {
+            state.session.disable_writes();
             notify(state, effects, NoticeLevel::Note, "This session is read-only again.");
         }
-        Operation::ReadOnly => {
-            state.session.forbid("this session was locked with :read-only");
-            let text = "This session stays read-only until you quit krescue.";
-            notify(state, effects, NoticeLevel::Note, text);
+        Operation::LockReadOnly => {
+            state.session.lock_read_only("this session was locked with :read-only");
+            notify(state, effects, NoticeLevel::Note, "This session stays read-only until you quit krescue.");
         }
     }
 }
 
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
-fn balance(state: &mut State, effects: &mut Effects) {
+fn plan_balance(state: &mut State, effects: &mut Effects) {
     if state.world.is_broker_down() {
-        return plan(state, Request::Balance { tolerance: DEFAULT_TOLERANCE }, effects);
+        return plan_offline(state, Request::Balance { tolerance: DEFAULT_TOLERANCE }, effects);
     }
     let Some(broker) = state.world.broker.as_ref().and_then(|broker| broker.node_id) else {
         return notify(state, effects, NoticeLevel::Warn, "The id of this broker is unknown.");
     };
     let request = AdminRequest::Balance { broker, tolerance: DEFAULT_TOLERANCE };
-    on_operation(state, Operation::Change(request), effects);
+    on_operation(state, Operation::ChangeCluster(request), effects);
 }
 
+/// Plans a change of the running cluster. A reset of consumer groups ends the reminder to check them.
 fn plan_change(state: &mut State, request: AdminRequest, effects: &mut Effects) {
     if matches!(request, AdminRequest::ResetGroups(_)) {
         state.view.due_reports.remove("groups");
@@ -121,10 +121,10 @@ fn plan_change(state: &mut State, request: AdminRequest, effects: &mut Effects) 
 }
 
 /// Opens the form of a move. If the replica is unknown, the command line asks instead.
-fn ask_move(state: &mut State, dir_name: &str) {
+fn open_move_form(state: &mut State, dir_name: &str) {
     match (parse_partition(dir_name), operation::admin::selected_broker(state)) {
         (Ok(partition), Some(broker)) => move_replica::open(state, partition, broker),
-        _ => begin_command(state, format!("move {dir_name} to ")),
+        _ => open_command_with(state, format!("move {dir_name} to ")),
     }
 }
 
@@ -134,7 +134,7 @@ fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
         let text = format!("{} stays undecided. Kafka would still delete records from it at startup.", row.dir_name);
         notify(state, effects, NoticeLevel::Note, &text);
     }
-    state.view.table.touch();
+    state.view.recovery_table.mark_outdated();
 }
 
 /// Returns the partition dirs of `target`, or reports that there are none.
@@ -143,8 +143,8 @@ fn require_dirs(state: &mut State, target: &OperationTarget, effects: &mut Effec
     let rows = logs.rows().filter(|row| match target {
         OperationTarget::All => true,
         OperationTarget::Dir(dir) => row.dir == *dir,
-        OperationTarget::Marked => state.view.table.marks.contains(&row.id),
-        OperationTarget::Log(id) => row.id == *id,
+        OperationTarget::Marked => state.view.recovery_table.marked_partitions.contains(&row.id),
+        OperationTarget::Partition(id) => row.id == *id,
     });
     let dirs: Vec<_> = rows.filter_map(|row| PartitionDir::of_row(logs, row)).collect();
     if !dirs.is_empty() {
@@ -187,37 +187,41 @@ fn verify(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
         VerifyScope::Partitions(dirs)
     };
     show_scan(state);
-    open::verify(state, scope, effects);
+    open::start_verify(state, scope, effects);
 }
 
 /// Plans a truncation. A log dir that was shut down cleanly stays marked as clean.
-fn truncate(state: &mut State, id: LogId, target: TruncationTarget, effects: &mut Effects) {
+fn plan_truncation(state: &mut State, id: LogId, target: TruncationTarget, effects: &mut Effects) {
     let logs = &state.world.logs;
-    let hand_over = match logs.row(id).and_then(|row| logs.dir_of(row)?.stop) {
+    let hand_over = match logs.row(id).and_then(|row| logs.dir_of(row)?.stop_state) {
         Some(StopState::Clean) => HandOver::Clean,
         _ => state.view.partial_hand_over(),
     };
-    if let Some([partition]) = require_partitions(state, &OperationTarget::Log(id), effects).as_deref() {
-        plan(state, Request::Truncate { partition: partition.clone(), target, hand_over: Some(hand_over) }, effects);
+    if let Some([partition]) = require_partitions(state, &OperationTarget::Partition(id), effects).as_deref() {
+        plan_offline(
+            state,
+            Request::Truncate { partition: partition.clone(), target, hand_over: Some(hand_over) },
+            effects,
+        );
     }
 }
 
 /// Plans the recovery of one partition with a decision about its damage.
-fn decide(state: &mut State, id: LogId, on_loss: OnLoss, effects: &mut Effects) {
-    let Some(partitions) = require_partitions(state, &OperationTarget::Log(id), effects) else { return };
+fn plan_decision(state: &mut State, id: LogId, on_loss: OnLoss, effects: &mut Effects) {
+    let Some(partitions) = require_partitions(state, &OperationTarget::Partition(id), effects) else { return };
     let mut recovery = RecoverRequest { partitions, ..RecoverRequest::default() };
     if on_loss != OnLoss::Ask {
         recovery.decisions = recovery.partitions.iter().map(|partition| (partition.clone(), on_loss)).collect();
     }
-    plan(state, Request::Recover(recovery.preferring(state.view.partial_hand_over())), effects);
+    plan_offline(state, Request::Recover(recovery.with_preferred_hand_over(state.view.partial_hand_over())), effects);
 }
 
 /// Sets the hand-over, which is the checkpoints and the marker that a recovery writes for Kafka's next startup. If the
 /// newest plan is a recovery or a truncation, it is made again with that choice.
-pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
+pub(super) fn set_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
     state.view.hand_over = hand_over;
-    let is_recovery = |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
-    let Some(shown) = state.world.plan.as_ref().filter(is_recovery).cloned() else {
+    let has_hand_over = |shown: &&CurrentPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
+    let Some(shown) = state.world.plan.as_ref().filter(has_hand_over).cloned() else {
         let text = format!("Set for the next recovery. {}", startup_text(hand_over));
         notify(state, effects, NoticeLevel::Note, &text);
         return;
@@ -231,86 +235,89 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     };
     if let Some(text) = refusal {
         notify(state, effects, NoticeLevel::Warn, &text);
-    } else if let Some(request) = state.view.dialogs.request_of(&shown.hash).cloned() {
-        recover::update::plan_choices_again(state, request, effects);
+    } else if let Some(request) = state.view.dialogs.submission_of(&shown.hash).cloned() {
+        recover::update::replan_with_hand_over(state, request, effects);
     } else {
-        plan(state, shown.request.with_hand_over(hand_over), effects);
+        plan_offline(state, shown.request.with_hand_over(hand_over), effects);
     }
 }
 
-fn recover(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
+/// Plans the recovery of `target`, or opens the newest plan if that is the same recovery.
+fn plan_recovery(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
     let request = if *target == OperationTarget::All {
-        whole_recovery(state)
+        whole_recovery_request(state)
     } else {
         let Some(partitions) = require_partitions(state, target, effects) else { return };
         let recovery = RecoverRequest { partitions, ..RecoverRequest::default() };
-        Request::Recover(recovery.preferring(state.view.partial_hand_over()))
+        Request::Recover(recovery.with_preferred_hand_over(state.view.partial_hand_over()))
     };
-    if is_planned(state, &request) {
-        open::open_offline(state, effects);
+    if can_reuse_plan(state, &request) {
+        open::show_offline_plan(state, effects);
     } else {
-        plan(state, request, effects);
+        plan_offline(state, request, effects);
     }
 }
 
 /// Shows the Recovery pane, into which a scan reports.
 fn show_scan(state: &mut State) {
-    state.view.pending = Pending::Nothing;
+    state.view.pending = PendingAction::Nothing;
     state.view.pane = PaneId::Recovery;
     state.view.overlays.clear();
 }
 
 /// Shows the plan that was requested, or passes it to the recovery form that waits for it.
 pub(super) fn show_plan(state: &mut State, effects: &mut Effects) {
-    if !recover::update::on_scanned(state, effects) {
-        open::open_offline(state, effects);
+    if !recover::update::try_continue_with_scan(state, effects) {
+        open::show_offline_plan(state, effects);
     }
 }
 
 /// Stops a job after its current step, or a scan at once.
-pub(super) fn stop(state: &mut State, effects: &mut Effects) {
-    let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) else {
+pub(super) fn stop_work(state: &mut State, effects: &mut Effects) {
+    let Some(work) = state.world.work.as_mut().filter(|work| work.is_running()) else {
         return;
     };
-    work.stopping = true;
+    work.is_stopping = true;
     effects.push(match &work.kind {
         WorkKind::Scan | WorkKind::Verify => Effect::CancelPlan,
         WorkKind::Apply { job, .. } => Effect::StopJob { job: job.clone() },
     });
-    state.view.tell(NoticeLevel::Note, "Stopping…", state.now);
+    state.view.show_notice(NoticeLevel::Note, "Stopping…", state.now);
 }
 
 fn open_report(state: &mut State, report: ReportCommand, effects: &mut Effects) {
-    state.view.due_reports.remove(report.kind.command());
-    state.view.overlays.push(Overlay::lines(report.kind.title(), vec!["Reading…".to_owned()]));
-    ask(Query::Report(report), effects);
+    state.view.due_reports.remove(report.kind.subcommand());
+    state.view.overlays.push(Overlay::text(report.kind.title(), vec!["Reading…".to_owned()]));
+    send_query(Query::Report(report), effects);
 }
 
 /// Saves deleted segments. It asks nothing, because it only adds files to the quarantine and seconds count.
-pub(super) fn save_deleted(state: &mut State, mut arguments: Vec<String>, effects: &mut Effects) {
-    let is_recording = state.setup.subject == ScreenSource::Recording;
-    let refusal = is_recording.then(|| "A recording has no files to save.".to_owned());
-    if let Some(text) = refusal.or_else(|| state.session.refusal()) {
-        return state.view.tell(NoticeLevel::Warn, text, state.now);
+pub(super) fn save_deleted_segments(state: &mut State, mut arguments: Vec<String>, effects: &mut Effects) {
+    let refusal = match state.setup.source {
+        ScreenSource::Recording => Some("A recording has no files to save.".to_owned()),
+        ScreenSource::Host => state.session.write_refusal(),
+    };
+    if let Some(text) = refusal {
+        return state.view.show_notice(NoticeLevel::Warn, text, state.now);
     }
     arguments.insert(0, "save".to_owned());
     open_report(state, ReportCommand::new(ReportKind::SaveDeleted, arguments), effects);
 }
 
-pub(super) fn on_answer(state: &mut State, answer: QueryAnswer) {
+pub(super) fn on_query_answer(state: &mut State, answer: QueryAnswer) {
     match answer {
-        QueryAnswer::Records(id, window) => records::update::on_window(state, id, window),
-        QueryAnswer::KeysProgress { id, percent } => segments::update::on_key_progress(state, id, percent),
-        QueryAnswer::Keys(id, result) => segments::update::on_key_result(state, id, result),
-        QueryAnswer::Commits(partition, commits) => {
-            let viewer = state.view.viewer.as_mut();
+        QueryAnswer::Records(id, window) => records::update::on_window_read(state, id, window),
+        QueryAnswer::RecordKeysProgress { id, percent } => segments::update::on_key_progress(state, id, percent),
+        QueryAnswer::RecordKeys(id, result) => segments::update::on_key_result(state, id, result),
+        QueryAnswer::GroupCommits(partition, commits) => {
+            let viewer = state.view.record_viewer.as_mut();
             if let Some(viewer) = viewer.filter(|viewer| viewer.partition == partition) {
-                viewer.commits = commits;
+                viewer.group_commits = commits;
             }
         }
         QueryAnswer::Report(report, output) => {
             for overlay in &mut state.view.overlays {
-                if let Overlay::Lines { title, lines, .. } = overlay
+                if let Overlay::Text { title, lines, .. } = overlay
                     && title == report.kind.title()
                 {
                     lines.clone_from(&output);

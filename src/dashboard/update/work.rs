@@ -1,6 +1,6 @@
 //! Handles the events of scans, plans and jobs, and reports them in notices and log lines. A *job* is the process that
 //! applies a plan, and the *gate* checks the plan against the disk before it. A *loss account* lists the records that a
-//! plan deletes. `touch` makes a table sort its rows again.
+//! plan deletes. A *walk* measures the files of all log dirs.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use crate::dashboard::panes::volumes;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::view::Pending;
+use crate::dashboard::state::view::PendingAction;
 use crate::dashboard::state::work::{RunningWork, WorkKind};
-use crate::dashboard::state::world::{FinishedJob, ShownPlan};
-use crate::dashboard::verdict::wording::{gist, sentence};
+use crate::dashboard::state::world::{CurrentPlan, FinishedJob};
+use crate::dashboard::verdict::wording::{sentence, short_statement};
 use crate::engine::{JobEvent, JobOutcome};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{Count, LossAccount, LossCause};
@@ -30,67 +30,68 @@ use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::effect::freed_text;
 use crate::present::offline::reached_hand_over;
-use crate::present::partition_text::decision;
+use crate::present::partition_text::chosen_repair;
 use crate::present::recording::Verified;
 use crate::present::text::{bytes, offset, plural};
 use crate::terms::Timestamp;
 
-const LIMIT_WAITS: &str = "krescue sends the limit once the broker answers, and asks first if it deletes more.";
+const PENDING_LIMIT_TEXT: &str = "krescue sends the limit once the broker answers, and asks first if it deletes more.";
 
-/// Handles an event of a scan, a plan or a job.
 pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
     match event {
-        Event::WorkStarted { kind, at } => on_started(state, kind, at),
+        Event::WorkStarted { kind, at } => on_work_started(state, kind, at),
         Event::JobFound { kind, plan, hash, at } => {
             adopt_plan(state, plan, hash, at);
-            on_started(state, kind, at);
+            on_work_started(state, kind, at);
         }
         Event::JobKilled(killed) => {
             let text = format!("Job {} was killed before it finished. Run krescue jobs for details.", killed.job);
             notify(state, effects, NoticeLevel::Warn, &text);
-            state.world.killed = Some(killed);
+            state.world.killed_job = Some(killed);
         }
         Event::Progress { progress, at } => {
-            if let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) {
+            if let Some(work) = state.world.work.as_mut().filter(|work| work.is_running()) {
                 work.on_progress(progress, at);
-                state.world.logs.measure(work);
+                state.world.logs.measure_work(work);
             }
         }
-        Event::Work(event) => on_job_event(state, &event, effects),
-        Event::Planned { plan, hash, request, unstored, at } => {
-            let was_in_use = state.world.may_be_running();
-            let shown = ShownPlan { unstored, was_in_use, ..ShownPlan::new(plan, hash, request, at) };
-            on_planned(state, shown, effects);
+        Event::WorkReported(event) => on_job_event(state, &event, effects),
+        Event::Planned { plan, hash, request, why_not_stored, at } => {
+            let were_dirs_in_use = state.world.may_broker_be_running();
+            on_planned(
+                state,
+                CurrentPlan { why_not_stored, were_dirs_in_use, ..CurrentPlan::new(plan, hash, request, at) },
+                effects,
+            );
         }
         Event::Verified(verified) => {
             finish_request(state);
             let (level, text) = verified_notice(verified);
             notify(state, effects, level, &text);
         }
-        Event::Preflight(counts) => {
+        Event::PreflightEnded(counts) => {
             finish_request(state);
             let (level, text) = preflight_notice(counts);
             notify(state, effects, level, &text);
         }
         Event::PlanFailed(cause) => {
             finish_request(state);
-            state.view.pending = Pending::Nothing;
+            state.view.pending = PendingAction::Nothing;
             let text = sentence(&cause);
             notify(state, effects, NoticeLevel::Error, &text);
             retention::update::on_plan_failed(state, &text);
         }
         Event::PlanCancelled => {
             finish_request(state);
-            state.view.pending = Pending::Nothing;
+            state.view.pending = PendingAction::Nothing;
             notify(state, effects, NoticeLevel::Note, "Stopped. Nothing was changed.");
         }
         Event::ApplyFailed(cause) => {
             state.world.logs.check.is_at_gate = false;
             if let Some(shown) = &mut state.world.plan {
-                shown.applied = false;
-            }
-            if let Some(hash) = state.world.plan.as_ref().map(|shown| shown.hash.clone()) {
-                route::run::on_applied(state, &hash, Some(&cause), effects);
+                shown.is_applied = false;
+                let hash = shown.hash.clone();
+                route::run::on_plan_ended(state, &hash, Some(&cause), effects);
             }
             let text = format!("The plan was not applied. {}", sentence(&cause));
             notify(state, effects, NoticeLevel::Error, &text);
@@ -99,22 +100,30 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
     }
 }
 
-fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
+/// Keeps a new plan, closes the dialogs of older ones, and opens it if the operator waits for it.
+fn on_planned(state: &mut State, shown: CurrentPlan, effects: &mut Effects) {
     finish_request(state);
     let logs = &mut state.world.logs;
     if shown.request.recovers_whole_broker() {
-        logs.on_full_scan(&shown.plan, shown.made, !shown.was_in_use);
+        logs.on_full_scan(&shown.plan, shown.made_at, !shown.were_dirs_in_use);
     } else {
-        logs.on_preview(&shown.plan);
+        logs.on_unapplied_plan(&shown.plan);
     }
-    let text = format!("Plan {} is ready. It would change {}.", short_hash(&shown.hash), partitions(shown.sum.changed));
+    let text = format!(
+        "Plan {} is ready. It would change {}.",
+        short_hash(&shown.hash),
+        partitions(shown.summary.changed_partitions)
+    );
     effects.push(Effect::log(NoticeLevel::Note, text));
-    let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash && dialog.single_change().is_none());
-    state.view.overlays.retain(|overlay| !is_other_plan(overlay));
+    // The dialog of a single change to the cluster stays, because it shows that change's result.
+    state.view.overlays.retain(|overlay| match overlay {
+        Overlay::Plan(dialog) => dialog.hash == shown.hash || dialog.single_change().is_some(),
+        _ => true,
+    });
     state.world.plan = Some(shown);
-    state.view.table.touch();
-    if state.view.pending == Pending::ShowPlan {
-        state.view.pending = Pending::Nothing;
+    state.view.recovery_table.mark_outdated();
+    if state.view.pending == PendingAction::ShowPlan {
+        state.view.pending = PendingAction::Nothing;
         operations::show_plan(state, effects);
     }
 }
@@ -125,30 +134,30 @@ fn adopt_plan(state: &mut State, plan: Arc<RecoveryPlan>, hash: String, at: Time
         PlanKind::CleanUp => PaneId::Volumes,
         _ => PaneId::Recovery,
     };
-    state.world.plan = Some(ShownPlan::applied(plan, hash, at));
+    state.world.plan = Some(CurrentPlan::already_applied(plan, hash, at));
 }
 
-fn on_started(state: &mut State, kind: WorkKind, at: Timestamp) {
+fn on_work_started(state: &mut State, kind: WorkKind, at: Timestamp) {
     let world = &mut state.world;
     world.logs.stop_check();
     match &kind {
         WorkKind::Scan | WorkKind::Verify => world.logs.on_scan_started(),
-        WorkKind::Apply { plan, .. } => {
-            world.killed = None;
+        WorkKind::Apply { plan_hash, .. } => {
+            world.killed_job = None;
             world.logs.check.is_at_gate = false;
-            match world.plan.as_ref().filter(|shown| shown.hash == *plan) {
+            match world.plan.as_ref().filter(|shown| shown.hash == *plan_hash) {
                 Some(shown) => world.logs.on_job_started(&shown.plan),
-                None => world.logs.on_apply_started(),
+                None => world.logs.on_unknown_job_started(),
             }
         }
     }
     world.work = Some(RunningWork::new(kind, at));
-    state.view.table.touch();
+    state.view.recovery_table.mark_outdated();
 }
 
 /// Ends the scan that the operator asked for. The automatic check continues if it is still running.
 fn finish_request(state: &mut State) {
-    state.world.logs.on_request_ended();
+    state.world.logs.clear_scan_request();
     if !state.world.logs.is_check_scanning() {
         finish_scan(state, JobOutcome::Done);
     }
@@ -157,25 +166,24 @@ fn finish_request(state: &mut State) {
 /// Ends the running scan and keeps its read rate, from which the duration of a startup is estimated.
 pub(super) fn finish_scan(state: &mut State, outcome: JobOutcome) {
     let world = &mut state.world;
-    world.logs.restore_unfinished();
-    state.view.table.touch();
-    let scan = world.work.as_mut();
-    if let Some(work) = scan.filter(|work| work.runs() && !work.is_apply()) {
+    world.logs.restore_unscanned_rows();
+    state.view.recovery_table.mark_outdated();
+    if let Some(work) = world.work.as_mut().filter(|work| work.is_running() && !work.is_job()) {
         work.outcome = Some(outcome);
-        work.at = state.now;
+        work.updated_at = state.now;
         if work.progress.bytes().0 > 0 {
-            world.measured_rate = work.mean_rate().or(world.measured_rate);
+            world.scan_bytes_per_s = work.mean_rate().or(world.scan_bytes_per_s);
         }
     }
 }
 
 fn on_job_event(state: &mut State, event: &JobEvent, effects: &mut Effects) {
-    if state.world.logs.is_repeated(event) {
+    if state.world.logs.repeats_rule_finding(event) {
         return;
     }
     effects.extend(log_line(&state.world.logs, event));
-    if state.world.logs.on_event(event) {
-        state.view.table.touch();
+    if state.world.logs.on_job_event(event) {
+        state.view.recovery_table.mark_outdated();
     }
     if let JobEvent::Ended { outcome } = event {
         on_job_ended(state, outcome, effects);
@@ -187,56 +195,54 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     let Some(work) = state.world.work.as_mut() else {
         return;
     };
-    let WorkKind::Apply { job, plan } = work.kind.clone() else {
+    let WorkKind::Apply { job, plan_hash: hash } = work.kind.clone() else {
         return;
     };
     work.outcome = Some(outcome.clone());
-    work.at = state.now;
-    let applied = state.world.plan.as_ref().filter(|shown| shown.hash == plan);
+    work.updated_at = state.now;
+    let was_refused = matches!(outcome, JobOutcome::Refused { .. });
+    let applied = state.world.plan.as_ref().filter(|shown| shown.hash == hash);
     let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
-    let (level, mut text) = job_ended_notice(outcome, applied.zip(facts.as_ref().map(|facts| &facts.loss)), work.freed);
-    if *outcome == JobOutcome::Done && applied.is_some_and(retention::outcome::tries_limits) {
-        let is_sent = route::limits::of_plan(state).is_some_and(|wanted| wanted.is_sent);
-        text = format!("{text} {}", if is_sent { LIMIT_WAITS } else { "The setting is unchanged." });
+    let loss = facts.as_ref().map(|facts| &facts.loss);
+    let (level, mut text) = job_ended_notice(outcome, applied.zip(loss), work.freed_bytes);
+    // A cleanup by a shorter retention only deletes files. The topic's setting needs a running broker.
+    if *outcome == JobOutcome::Done && applied.is_some_and(retention::outcome::deletes_by_typed_limits) {
+        let will_be_sent = route::limits::typed_for_plan(state).is_some_and(|limits| limits.is_set_after_start);
+        text = format!("{text} {}", if will_be_sent { PENDING_LIMIT_TEXT } else { "The setting is unchanged." });
     }
     // A plan's summary counts only valid records. Use the loss account's number, which all other screens show.
-    let lost =
-        facts.as_ref().map(|facts| Count::total(facts.loss.deleted_by_plan())).filter(|count| count.number() > Some(0));
-    state.world.logs.rates.deleted = lost;
-    let did = applied.map(|shown| PlanSummary {
-        lost_records: lost.and_then(Count::number).or(shown.sum.lost_records),
-        ..shown.sum
+    let lost_count = loss.map(|loss| Count::total(loss.deleted_by_plan())).filter(|count| count.value() > Some(0));
+    state.world.logs.read_rates.deleted_records = lost_count;
+    let totals = applied.map(|shown| PlanSummary {
+        lost_records: lost_count.and_then(Count::value).or(shown.summary.lost_records),
+        ..shown.summary
     });
-    if !matches!(outcome, JobOutcome::Refused { .. })
-        && let Some(facts) = facts
-    {
-        let due = account::reports_after(&facts.loss);
-        state.view.due_reports.extend(due);
+    if !was_refused && let Some(loss) = loss {
+        state.view.due_reports.extend(account::follow_up_subcommands(loss));
     }
-    state.world.ended = Some(FinishedJob {
+    state.world.finished_job = Some(FinishedJob {
         job,
         outcome: outcome.clone(),
-        did,
+        summary: totals,
         hand_over: applied.map(|shown| reached_hand_over(&shown.plan)),
         quarantine: applied.and_then(|shown| shown.plan.backup_dir().map(Into::into)),
         at: state.now,
     });
-    let was_refused = matches!(outcome, JobOutcome::Refused { .. });
     state.world.logs.on_job_ended(was_refused);
-    state.view.table.touch();
+    state.view.recovery_table.mark_outdated();
     notify(state, effects, level, &text);
-    route::run::on_job_ended(state, &plan, outcome, effects);
-    if state.view.pending == Pending::Quit {
+    route::run::on_job_ended(state, &hash, outcome, effects);
+    if state.view.pending == PendingAction::Quit {
         effects.push(Effect::Quit);
         return;
     }
     // The listing starts the automatic check, so the next verdict rests on the disk and not on the plan.
-    effects.push(Effect::List);
+    effects.push(Effect::ListLogDirs);
     if !was_refused {
-        volumes::update::read(state, effects);
-        effects.push(Effect::AskCluster);
+        volumes::update::start_walk(state, effects);
+        effects.push(Effect::PollCluster);
     } else if let Some(shown) = &mut state.world.plan {
-        shown.applied = false;
+        shown.is_applied = false;
     }
 }
 
@@ -247,10 +253,14 @@ fn partitions(count: u64) -> String {
 /// Describes how a job ended. `applied` is its plan, if the session knows it.
 fn job_ended_notice(
     outcome: &JobOutcome,
-    applied: Option<(&ShownPlan, &LossAccount)>,
+    applied: Option<(&CurrentPlan, &LossAccount)>,
     freed: Option<u64>,
 ) -> (NoticeLevel, String) {
-    let done = || applied.map_or_else(|| "The job finished.".to_owned(), |applied| changes_text(applied, freed));
+    let done = || match applied {
+        Some((shown, loss)) => changes_text(shown, loss, freed),
+        None => "The job finished.".to_owned(),
+    };
+    // A `beside_broker` plan is applied while the broker keeps running.
     let undo = match applied {
         Some((shown, _)) if shown.plan.keeps_backup() && shown.plan.beside_broker => " An undo needs a stopped broker.",
         Some((shown, _)) if shown.plan.keeps_backup() => " Press U to undo.",
@@ -272,17 +282,18 @@ fn job_ended_notice(
     }
 }
 
-fn changes_text((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> String {
+/// Describes what an applied plan has changed, and which records it has deleted.
+fn changes_text(shown: &CurrentPlan, loss: &LossAccount, freed: Option<u64>) -> String {
     let plan = &shown.plan;
-    let sum = &shown.sum;
+    let sum = &shown.summary;
     let mut changed = plan.partitions().filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
     let subject = match (changed.next(), changed.next()) {
         (Some(only), None) => only.dir_name.clone(),
-        _ => partitions(sum.changed),
+        _ => partitions(sum.changed_partitions),
     };
-    let main = match plan.act {
+    let headline = match plan.act {
         _ if plan.undoes.is_some() => return format!("Undid the plan and restored {subject}."),
-        PlanKind::Recover if sum.changed == 0 => "Finished the recovery".to_owned(),
+        PlanKind::Recover if sum.changed_partitions == 0 => "Finished the recovery".to_owned(),
         PlanKind::Recover => format!("Recovered {subject}"),
         PlanKind::Salvage => format!("Salvaged {subject}"),
         PlanKind::Truncate => format!("Truncated {subject}"),
@@ -298,8 +309,8 @@ fn changes_text((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -
     let result =
         if is_only_compacted { summary::COMPACTION_RESULT.to_owned() } else { account::brief_result_text(loss) };
     match outcomes.as_slice() {
-        [outcome] => format!("{main}. {outcome} {result}"),
-        _ => format!("{main}. {result}"),
+        [outcome] => format!("{headline}. {outcome} {result}"),
+        _ => format!("{headline}. {result}"),
     }
 }
 
@@ -307,7 +318,7 @@ fn changes_text((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -
 fn partition_outcome(log: &PartitionPlan) -> Option<String> {
     let name = &log.dir_name;
     let is_truncated = matches!(log.verdict, Verdict::Truncate(_));
-    match decision(log) {
+    match chosen_repair(log) {
         Some(OnLoss::SetAside) => {
             Some(format!("Kafka will refetch {name}, so start this broker while the others are up."))
         }
@@ -332,9 +343,10 @@ fn log_line(logs: &Logs, event: &JobEvent) -> Option<Effect> {
         JobEvent::Note { text } => (LogLineSource::Job, NoticeLevel::Note, sentence(text)),
         _ => return None,
     };
-    Some(Effect::Log { target, level, text })
+    Some(Effect::Log { source: target, level, text })
 }
 
+/// Returns the log line of a finding, unless it is harmless or an earlier line covers it.
 fn finding_line(
     logs: &Logs,
     log_dir: &Path,
@@ -348,22 +360,22 @@ fn finding_line(
         Severity::Warning => NoticeLevel::Warn,
         Severity::Loss | Severity::Fatal => NoticeLevel::Error,
     };
-    let index = logs.dir_at(log_dir)?;
+    let index = logs.dir_index(log_dir)?;
     let dir = logs.dirs.get(index)?;
-    let known = match dir_name {
-        Some(name) => logs.id(index, name).and_then(|id| logs.row(id)).map(|row| &row.findings),
+    let row_findings = match dir_name {
+        Some(name) => logs.row_id(index, name).and_then(|id| logs.row(id)).map(|row| &row.findings),
         None => Some(&dir.findings),
     };
     // A partition gets a line for each damaged place or worse problem, and none for the consequences.
     let is_covered = |other: &Finding| {
-        let follows = dir_name.is_some() && finding.damage.is_none();
-        other == finding || (follows && other.severity >= finding.severity)
+        let is_consequence = dir_name.is_some() && finding.damage.is_none();
+        other == finding || (is_consequence && other.severity >= finding.severity)
     };
-    if known.is_some_and(|findings| findings.iter().any(is_covered)) {
+    if row_findings.is_some_and(|findings| findings.iter().any(is_covered)) {
         return None;
     }
     let subject = dir_name.unwrap_or(&dir.label);
-    Some((level, format!("{subject}: {}", gist(finding))))
+    Some((level, format!("{subject}: {}", short_statement(finding))))
 }
 
 fn verified_notice(verified: Verified) -> (NoticeLevel, String) {

@@ -1,6 +1,7 @@
 //! The *verdict* in the dashboard's header: a label such as DO NOT START, its reason, and what to do next.
 //!
-//! It is computed in every frame, so it reads only sums that are kept when the facts change.
+//! This file defines the verdict, and `host` builds it. That happens in every frame, so it may only read totals that
+//! the state has cached.
 
 pub(crate) mod host;
 pub(crate) mod jobs;
@@ -12,8 +13,8 @@ pub(crate) mod wording;
 
 use std::mem::{Discriminant, discriminant};
 
-use crate::check::health::{HealthCause, WorstPartitions, Writes};
-use crate::check::verdict::{Label, StartAssessment, StartCause, Urgency};
+use crate::check::health::{HealthCause, WorstPartitions, WriteStatus};
+use crate::check::verdict::{StartAssessment, StartCause, Urgency, VerdictLabel};
 use crate::log::FindingCode;
 
 /// The progress of the preflight check that the dashboard runs by itself on a stopped broker.
@@ -31,79 +32,75 @@ pub(crate) enum CheckStage {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HostVerdict {
-    /// One of a fixed set of labels, such as `DO NOT START`.
+    /// The text of `label_kind`, such as `DO NOT START`.
     pub(crate) label: &'static str,
-    pub(crate) kind: Label,
+    pub(crate) label_kind: VerdictLabel,
     pub(crate) cause: Option<VerdictCauseKind>,
     pub(crate) urgency: Urgency,
     /// Whether the partitions of a running broker take writes.
-    pub(crate) writes: Writes,
-    /// Why, in full sentences.
+    pub(crate) writes: WriteStatus,
+    /// The whole reason, which the verdict's dialog shows.
     pub(crate) sentences: Vec<String>,
     /// The part of the reason that the header shows.
-    pub(crate) brief: String,
-    /// Whether a problem that `brief` leaves out also forbids the start.
+    pub(crate) brief_reason: String,
+    /// Whether a problem that `brief_reason` leaves out also forbids the start.
     pub(crate) has_more_problems: bool,
-    /// The words after `Next:`. They are empty if there is no step.
-    pub(crate) step: String,
-    /// A sentence that follows the step if its last line has room.
-    pub(crate) aside: String,
-    /// The key that takes the step.
-    pub(crate) key: Option<char>,
+    /// The text after `Next:`. It is empty if there is no step.
+    pub(crate) step_text: String,
+    /// A remark such as "That is step 1 of 4." It follows the step if its last line has room.
+    pub(crate) step_remark: String,
+    /// The key that takes the step. A step without one is to wait or to run a command.
+    pub(crate) step_key: Option<char>,
 }
 
 impl HostVerdict {
-    pub(crate) fn new(label: Label, reason: impl Into<String>) -> Self {
-        Self::of_sentences(label, vec![reason.into()])
+    pub(crate) fn new(label: VerdictLabel, reason: impl Into<String>) -> Self {
+        Self::from_sentences(label, vec![reason.into()])
     }
 
-    fn of_sentences(label: Label, sentences: Vec<String>) -> Self {
+    fn from_sentences(label: VerdictLabel, sentences: Vec<String>) -> Self {
         Self {
             label: label.text(),
-            aside: String::new(),
-            kind: label,
+            step_remark: String::new(),
+            label_kind: label,
             cause: None,
             urgency: label.urgency(),
-            writes: Writes::Unknown,
-            brief: sentences.join(" "),
+            writes: WriteStatus::Unknown,
+            brief_reason: sentences.join(" "),
             sentences,
             has_more_problems: false,
-            step: String::new(),
-            key: None,
+            step_text: String::new(),
+            step_key: None,
         }
     }
 
-    pub(crate) fn reason(&self) -> String {
+    pub(crate) fn full_reason(&self) -> String {
         self.sentences.join(" ")
     }
 
     /// Sets the text after `Next:` and its key directly. `with_step` derives both from a `NextStep` instead.
-    pub(crate) fn with_words(self, words: impl Into<String>, key: Option<char>) -> Self {
-        Self { step: words.into(), key, ..self }
+    pub(crate) fn with_step_text(self, text: impl Into<String>, step_key: Option<char>) -> Self {
+        Self { step_text: text.into(), step_key, ..self }
     }
 
-    pub(crate) fn is(&self, label: Label) -> bool {
-        self.kind == label
+    pub(crate) fn has_label(&self, label: VerdictLabel) -> bool {
+        self.label_kind == label
     }
 
-    fn with_urgency(self, urgency: Urgency) -> Self {
-        Self { urgency, ..self }
-    }
-
-    /// Prepends `sentence`, so that the reason so far comes *after* it.
-    pub(crate) fn after(mut self, sentence: &str) -> Self {
+    /// Puts `sentence` at the start of the reason, also in the header.
+    pub(crate) fn prepend_reason(mut self, sentence: &str) -> Self {
         self.sentences.insert(0, sentence.to_owned());
-        Self { brief: format!("{sentence} {}", self.brief), ..self }
+        Self { brief_reason: format!("{sentence} {}", self.brief_reason), ..self }
     }
 
-    /// Appends `sentence`, so that the reason so far comes *before* it.
-    fn before(self, sentence: &str) -> Self {
-        let brief = format!("{} {sentence}", self.brief);
-        Self { brief, ..self }.with_detail(sentence)
+    /// Puts `sentence` at the end of the reason, also in the header.
+    fn append_reason(self, sentence: &str) -> Self {
+        let brief_reason = format!("{} {sentence}", self.brief_reason);
+        Self { brief_reason, ..self }.append_detail(sentence)
     }
 
-    /// Puts `sentence` after the reason, but not into the header.
-    fn with_detail(mut self, sentence: &str) -> Self {
+    /// Puts `sentence` at the end of the whole reason, but leaves it out of the header.
+    fn append_detail(mut self, sentence: &str) -> Self {
         self.sentences.push(sentence.to_owned());
         self
     }
@@ -111,10 +108,10 @@ impl HostVerdict {
 
 /// The sentences that explain the result of a preflight check (a `HostReport`).
 #[derive(Debug, Clone)]
-pub(crate) struct StartText {
+pub(crate) struct StartExplanation {
     sentences: Vec<String>,
-    /// The main statement and its cause. A verdict that allows the start also names a loss that comes with it.
-    brief: String,
+    /// The sentences for the header: the main statement, its cause, and a loss that comes with an allowed start.
+    brief_reason: String,
 }
 
 /// The cause of a verdict without its numbers and names, so that a changing number does not log a new verdict.
@@ -128,13 +125,16 @@ pub(crate) enum VerdictCauseKind {
 
 impl VerdictCauseKind {
     pub(super) fn of_start(assessment: &StartAssessment) -> Self {
-        Self::Start(discriminant(&assessment.cause), assessment.problem.as_ref().map(|problem| problem.finding.code))
+        Self::Start(
+            discriminant(&assessment.cause),
+            assessment.main_problem.as_ref().map(|problem| problem.finding.code),
+        )
     }
 
     pub(super) fn of_health(cause: &HealthCause) -> Self {
         match cause {
             HealthCause::Diagnosed(found) => Self::Diagnosed(found.code),
-            HealthCause::Unavailable(effect) | HealthCause::PeerFault { effect, .. } => {
+            HealthCause::PartitionsUnavailable(effect) | HealthCause::PeerFault { effect, .. } => {
                 Self::Partitions(discriminant(cause), discriminant(effect))
             }
             other => Self::Health(discriminant(other)),

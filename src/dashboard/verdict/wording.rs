@@ -1,4 +1,4 @@
-//! Small pieces of text that the verdicts and the log lines share.
+//! Formats the short texts that the dashboard's verdicts and log lines share: sentences, names and progress.
 
 use std::path::Path;
 
@@ -15,10 +15,10 @@ pub(crate) fn sentence(text: &str) -> String {
 }
 
 /// Returns the main statement of a finding for a log line, without the details after a colon.
-pub(crate) fn gist(finding: &Finding) -> String {
+pub(crate) fn short_statement(finding: &Finding) -> String {
     /// A shorter sentence is kept whole.
     const MAX_LENGTH: usize = 80;
-    let first = finding.statement();
+    let first = finding.first_sentence();
     match first.split_once(": ") {
         Some((statement, _)) if first.len() > MAX_LENGTH => format!("{statement}."),
         _ => first.to_owned(),
@@ -26,17 +26,16 @@ pub(crate) fn gist(finding: &Finding) -> String {
 }
 
 /// Returns the short name of the partition, file or log dir that a problem is in.
-pub(crate) fn place(problem: &Problem) -> Option<String> {
+pub(crate) fn problem_place(problem: &Problem) -> Option<String> {
     let name = |path: &Path| Some(path.file_name()?.to_string_lossy().into_owned());
     let file = problem.finding.file.as_deref().map(Path::new);
     let place = problem.partition.clone().or_else(|| name(file?));
     place.or_else(|| name(problem.dir.as_deref()?))
 }
 
-/// Returns the short name of a log dir.
 pub(crate) fn dir_label(world: &World, path: &Path) -> String {
-    let known = world.logs.dirs.iter().find(|dir| dir.path == path);
-    known.map_or_else(|| path.display().to_string(), |dir| dir.label.clone())
+    let dir = world.logs.dirs.iter().find(|dir| dir.path == path);
+    dir.map_or_else(|| path.display().to_string(), |dir| dir.label.clone())
 }
 
 /// Replaces the path of each log dir in `text` with its short name.
@@ -51,22 +50,22 @@ fn replace_path(text: &str, path: &str, label: &str) -> String {
     let mut result = parts.next().unwrap_or_default().to_owned();
     for after in parts {
         let rest = after.trim_start_matches(['.', ',', ':', ';', ')']);
-        let ends = after.starts_with('/') || rest.is_empty() || rest.starts_with(' ');
-        let begins = result.is_empty() || result.ends_with([' ', '(']);
-        result.push_str(if begins && ends { label } else { path });
+        let ends_name = after.starts_with('/') || rest.is_empty() || rest.starts_with(' ');
+        let begins_path = result.is_empty() || result.ends_with([' ', '(']);
+        result.push_str(if begins_path && ends_name { label } else { path });
         result.push_str(after);
     }
     result
 }
 
-/// Formats the progress of a scan or a job.
-pub(super) fn work_progress(work: &RunningWork) -> String {
+/// Formats the percentage and the time left of a scan or a job, as a suffix for a sentence.
+pub(super) fn work_progress_suffix(work: &RunningWork) -> String {
     let (done, total) = match work.progress.phase {
         Phase::Scanning if work.progress.bytes().1 > 0 => work.progress.bytes(),
         Phase::Listing | Phase::Scanning => work.progress.logs(),
         _ => (work.progress.steps_done, work.progress.steps_total),
     };
-    progress(percent(done, total), work.left())
+    progress(percent(done, total), work.seconds_left())
 }
 
 #[cfg(test)]
@@ -94,6 +93,6 @@ mod tests {
             crate::log::Severity::Warning,
             "0.log is short. Kafka trims it.",
         );
-        assert_eq!(gist(&finding), "0.log is short.");
+        assert_eq!(short_statement(&finding), "0.log is short.");
     }
 }

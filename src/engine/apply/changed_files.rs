@@ -12,17 +12,17 @@ use crate::engine::lock;
 /// With more changed files and directories than this, one sync of each volume is faster.
 const MAX_PATHS: usize = 256;
 
-/// A storage that notes each change.
-pub(super) struct ChangedFiles<'a> {
+/// A storage that passes each call on, and records the paths that it changes.
+pub(super) struct ChangeTracker<'a> {
     storage: &'a dyn Storage,
     /// What has changed since the last sync. It is `None` if that is too much, or unknown.
     paths: Mutex<Option<BTreeSet<PathBuf>>>,
 }
 
-impl<'a> ChangedFiles<'a> {
-    /// With `is_resumed`, the first sync covers the whole volumes, because an earlier job has changed them too.
-    pub(super) fn new(storage: &'a dyn Storage, is_resumed: bool) -> Self {
-        Self { storage, paths: Mutex::new((!is_resumed).then(BTreeSet::new)) }
+impl<'a> ChangeTracker<'a> {
+    /// With `follows_other_job`, the first sync covers whole volumes, because that job's changes may not be durable.
+    pub(super) fn new(storage: &'a dyn Storage, follows_other_job: bool) -> Self {
+        Self { storage, paths: Mutex::new((!follows_other_job).then(BTreeSet::new)) }
     }
 
     /// Adds a log dir with all its files, because Kafka may not have flushed them.
@@ -33,7 +33,7 @@ impl<'a> ChangedFiles<'a> {
         {
             for entry in self.storage.list(&dir)? {
                 match entry.stat.kind {
-                    DiskEntryKind::File => self.note(&dir.join(entry.name)),
+                    DiskEntryKind::File => self.record(&dir.join(entry.name)),
                     DiskEntryKind::Dir if dir == log_dir && entry.name != "lost+found" => {
                         dirs.push(dir.join(entry.name));
                     }
@@ -59,8 +59,8 @@ impl<'a> ChangedFiles<'a> {
         Ok(())
     }
 
-    /// Notes a file or directory, and the directory that names it.
-    fn note(&self, path: &Path) {
+    /// Records a file or directory, and the directory that names it.
+    fn record(&self, path: &Path) {
         let mut paths = lock(&self.paths);
         if let Some(paths) = paths.as_mut() {
             paths.extend(path.ancestors().take(2).map(Path::to_owned));
@@ -68,24 +68,24 @@ impl<'a> ChangedFiles<'a> {
         paths.take_if(|paths| paths.len() > MAX_PATHS);
     }
 
-    /// Notes that `path` is gone. What had changed below it is now below `to`, if it was renamed.
-    fn note_gone(&self, path: &Path, to: Option<&Path>) {
+    /// Records that `path` is gone. What had changed below it is now below `to`, if it was renamed.
+    fn record_gone(&self, path: &Path, to: Option<&Path>) {
         if let Some(paths) = lock(&self.paths).as_mut() {
-            let gone: Vec<_> = paths.extract_if(.., |known| known.starts_with(path)).collect();
-            let below = gone.iter().filter_map(|known| known.strip_prefix(path).ok());
+            let gone: Vec<_> = paths.extract_if(.., |recorded| recorded.starts_with(path)).collect();
+            let below = gone.iter().filter_map(|recorded| recorded.strip_prefix(path).ok());
             paths.extend(below.filter(|rest| !rest.as_os_str().is_empty()).filter_map(|rest| Some(to?.join(rest))));
         }
-        path.parent().into_iter().chain(to).for_each(|changed| self.note(changed));
+        path.parent().into_iter().chain(to).for_each(|changed| self.record(changed));
     }
 
-    /// Notes `path` once the change has `ended`, so that a sync in between cannot miss it.
-    fn changed(&self, path: &Path, ended: Result<(), DiskError>) -> Result<(), DiskError> {
-        self.note(path);
-        ended
+    /// Records `path` and passes on the `result` of its change. Recorded any earlier, a sync in between could miss it.
+    fn record_after(&self, path: &Path, result: Result<(), DiskError>) -> Result<(), DiskError> {
+        self.record(path);
+        result
     }
 }
 
-impl Storage for ChangedFiles<'_> {
+impl Storage for ChangeTracker<'_> {
     fn list(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
         self.storage.list(dir)
     }
@@ -103,50 +103,50 @@ impl Storage for ChangedFiles<'_> {
     }
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
-        self.changed(path, self.storage.write_file(path, bytes, owner))
+        self.record_after(path, self.storage.write_file(path, bytes, owner))
     }
 
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
-        self.changed(to, self.storage.copy_range(from, position, len, to))
+        self.record_after(to, self.storage.copy_range(from, position, len, to))
     }
 
     fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
-        self.changed(to, self.storage.copy_into(from, piece, to))
+        self.record_after(to, self.storage.copy_into(from, piece, to))
     }
 
     fn set_owner(&self, path: &Path, owner: &Ownership) -> Result<(), DiskError> {
-        self.changed(path, self.storage.set_owner(path, owner))
+        self.record_after(path, self.storage.set_owner(path, owner))
     }
 
     fn set_mtime(&self, path: &Path, mtime_ns: i64) -> Result<(), DiskError> {
-        self.changed(path, self.storage.set_mtime(path, mtime_ns))
+        self.record_after(path, self.storage.set_mtime(path, mtime_ns))
     }
 
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
-        self.changed(path, self.storage.set_len(path, len))
+        self.record_after(path, self.storage.set_len(path, len))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.storage.rename(from, to).map(|()| self.note_gone(from, Some(to)))
+        self.storage.rename(from, to).map(|()| self.record_gone(from, Some(to)))
     }
 
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.storage.link(from, to).map(|()| self.note(to))
+        self.storage.link(from, to).map(|()| self.record(to))
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        self.storage.remove(path).map(|()| self.note_gone(path, None))
+        self.storage.remove(path).map(|()| self.record_gone(path, None))
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        self.storage.remove_dir(dir).map(|()| self.note_gone(dir, None))
+        self.storage.remove_dir(dir).map(|()| self.record_gone(dir, None))
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
         let missing: Vec<&Path> = dir.ancestors().take_while(|path| self.storage.stat(path).is_err()).collect();
         self.storage.create_dir(dir)?;
         for created in missing {
-            self.note(created);
+            self.record(created);
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Compacts the partitions of a cleanup, after its deletions have freed what space they can.
+//! Runs log compaction offline for a cleanup (a plan that frees disk space), after all its deletions.
 //!
 //! The segments are replaced from the oldest to the newest, so that a kill leaves a log which Kafka's cleaner could
 //! have left. The keys are read again under the lock, so a resumed job needs no record of its progress.
@@ -12,8 +12,9 @@
 //! - If the survivors fit beside it, they are written to a `.cleaned` file, which Kafka deletes at startup, and
 //!   renamed.
 //! - Otherwise they are staged in the state dir, on another disk, and copied over the old records. Meanwhile the offset
-//!   index has the name of a guard, with which Kafka does not start. That takes neither a block nor an inode.
-//! - With space in neither place, a disposable segment is truncated while its one record waits in memory.
+//!   index is renamed to the *guard*, a name that keeps Kafka from starting. A rename needs no free block or inode.
+//! - With space in neither place, a segment of only obsolete records is truncated. One of them is kept so that searches
+//!   by time still find the segment, and waits in memory meanwhile.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
@@ -23,19 +24,20 @@ use std::sync::atomic::Ordering;
 use siphasher::sip128::SipHasher13;
 
 use super::cleanup::SpaceMeter;
-use super::failure::ApplyFailure;
 use super::partition::ApplyShared;
 use super::run::ApplyJob;
 use super::space::existing_ancestor;
-use super::stamps::{StampError, changed};
+use super::stamps::{StampError, stale_file_error};
+use super::{ApplyFailure, stop_if_requested};
 use crate::disk::{
     CopyRange, DiskAction, DiskError, Ownership, ReadOptions, Storage, Volume, VolumeSpace, append_to_file, if_exists,
-    pool_of,
+    pool_id_of,
 };
 use crate::engine::audit::PartitionAudit;
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::compaction::{
-    CompactionError, CompactionReader, CompactionSurvey, PieceWriter, ReadBounds, ReadGoal, Survivors, check_batches,
+    CompactedSegment, CompactionError, CompactionReader, CompactionSurvey, PieceWriter, ReadBounds, ReadGoal,
+    verify_and_index,
 };
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::dir_facts::read_whole;
@@ -67,7 +69,7 @@ impl From<CompactionError> for ApplyFailure {
 
 pub(super) struct Compactions<'a> {
     logs: Vec<PartitionCompaction<'a>>,
-    /// A meter for each volume, by its pool.
+    /// Measures the freed space for each pool, which is a group of volumes that share their free space.
     meters: BTreeMap<Option<u64>, Option<SpaceMeter>>,
 }
 
@@ -80,7 +82,7 @@ struct PartitionCompaction<'a> {
 }
 
 impl<'a> Compactions<'a> {
-    pub(super) fn of(plan: &'a RecoveryPlan) -> Self {
+    pub(super) fn from_plan(plan: &'a RecoveryPlan) -> Self {
         let logs = plan.compactions().into_iter().filter_map(|(dir_index, log)| {
             let log_dir = &plan.log_dirs.get(dir_index)?.path;
             let dir = log_dir.join(&log.dir_name);
@@ -89,23 +91,24 @@ impl<'a> Compactions<'a> {
         Self { logs: logs.collect(), meters: BTreeMap::new() }
     }
 
-    pub(super) fn steps(&self) -> u64 {
+    pub(super) fn step_count(&self) -> u64 {
         self.logs.iter().map(|log| log.plan.steps.len() as u64).sum()
     }
 
     /// Returns the bytes that the volumes have gained; `None` if one of them cannot be measured.
-    pub(super) fn freed(&self) -> Option<u64> {
-        self.meters.values().map(|meter| meter.as_ref().map(SpaceMeter::gain)).sum()
+    pub(super) fn freed_bytes(&self) -> Option<u64> {
+        self.meters.values().map(|meter| meter.as_ref().map(SpaceMeter::gained_bytes)).sum()
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.logs.is_empty()
     }
 
+    /// Compacts all partitions, and audits what was done even after a failure.
     pub(super) fn apply(&mut self, job: &ApplyJob<'a>) -> Result<(), ApplyFailure> {
         let applied = self.apply_all(job);
         for log in self.logs.iter().filter(|log| !log.audit.is_empty()) {
-            job.audit.log(&log.audit)?;
+            job.audit.record_partition(&log.audit)?;
         }
         applied
     }
@@ -113,18 +116,18 @@ impl<'a> Compactions<'a> {
     fn apply_all(&mut self, job: &ApplyJob<'a>) -> Result<(), ApplyFailure> {
         let shared = &job.shared;
         for log in &mut self.logs {
-            self.meters.entry(pool_of(&log.dir)).or_insert_with(|| SpaceMeter::start(&log.dir, None));
-            if let Some(counters) = shared.context.dir(log.dir_index) {
+            self.meters.entry(pool_id_of(&log.dir)).or_insert_with(|| SpaceMeter::start(&log.dir, None));
+            if let Some(counters) = shared.context.dir_counters(log.dir_index) {
                 counters.bytes_total.fetch_add(log.bytes_to_read(), Ordering::Relaxed);
             }
             log.prepare(job)?;
         }
         for log in &mut self.logs {
-            shared.emit_state(log.dir_index, log.plan, LogState::Applying);
-            log.compact(job, self.meters.get_mut(&pool_of(&log.dir)).and_then(Option::as_mut))?;
-            shared.emit_state(log.dir_index, log.plan, LogState::Done);
+            shared.emit_partition_state(log.dir_index, log.plan, LogState::Applying);
+            log.compact(job, self.meters.get_mut(&pool_id_of(&log.dir)).and_then(Option::as_mut))?;
+            shared.emit_partition_state(log.dir_index, log.plan, LogState::Done);
         }
-        self.meters.values_mut().flatten().try_for_each(|meter| meter.settle(shared))
+        self.meters.values_mut().flatten().try_for_each(|meter| meter.wait_for_release(shared))
     }
 }
 
@@ -144,11 +147,11 @@ impl<'a> PartitionCompaction<'a> {
                     .finish_interrupted(self.plan.config.limits())?;
             }
         }
-        for step in self.plan.steps.iter().filter(|step| SegmentRewrite::of_step(step).is_none()) {
+        for step in self.plan.steps.iter().filter(|step| SegmentRewrite::from_step(step).is_none()) {
             if is_removal(step) {
                 if_exists(storage.remove(&self.dir.join(&step.file)))?;
             }
-            self.record(&job.shared, step);
+            self.record_step(&job.shared, step);
         }
         Ok(())
     }
@@ -156,95 +159,107 @@ impl<'a> PartitionCompaction<'a> {
     /// Reads the partition's keys, then replaces each planned segment, oldest first. It fails before any replacement if
     /// a segment that the plan does not name would lose records.
     fn compact(&mut self, job: &ApplyJob<'a>, mut meter: Option<&mut SpaceMeter>) -> Result<(), ApplyFailure> {
-        let Some(end) = self.plan.compaction_end() else {
-            return Ok(());
-        };
+        let Some(end_offset) = self.plan.compaction_end() else { return Ok(()) };
         let ApplyShared { storage, context, .. } = job.shared;
         let dir = self.dir.clone();
+        // `false` means that the read need not leave the page cache as it found it.
         let options = ReadOptions::unlimited(false);
         let reader = CompactionReader { storage, dir: &dir, options, is_wanted: &|| !context.is_cancelled() };
-        let counter = context.dir(self.dir_index).map_or(options.counter, |counters| &counters.bytes_done);
-        let counting = CompactionReader { options: ReadOptions { counter, ..options }, ..reader };
-        context.enter(Phase::Scanning);
-        let bounds = ReadBounds { end, ..ReadBounds::WHOLE_LOG };
-        let survey = CompactionSurvey::for_compaction(&counting, bounds, ReadGoal::EVERYTHING)?;
-        context.enter(Phase::Applying);
+        let counter = context.dir_counters(self.dir_index).map_or(options.counter, |counters| &counters.bytes_done);
+        let counting_reader = CompactionReader { options: ReadOptions { counter, ..options }, ..reader };
+        context.enter_phase(Phase::Scanning);
+        let bounds = ReadBounds { end_offset, ..ReadBounds::WHOLE_LOG };
+        let survey = CompactionSurvey::for_compaction(&counting_reader, bounds, ReadGoal::EVERYTHING)?;
+        context.enter_phase(Phase::Applying);
         let steps = self.plan.steps.iter();
-        let mut steps = steps.filter_map(|step| Some((SegmentRewrite::of_step(step)?, step))).peekable();
-        let mut work = Vec::new();
+        let mut steps = steps.filter_map(|step| Some((SegmentRewrite::from_step(step)?, step))).peekable();
+        let mut replacements = Vec::new();
         for segment in &survey.segments {
             match steps.next_if(|(rewrite, _)| rewrite.base_offset == segment.file.base_offset) {
-                Some((rewrite, step)) => work.push((segment, rewrite, step)),
-                None if survey.removed_from(segment) > 0 => return Err(unplanned(&segment.file.path)),
+                Some((rewrite, step)) => replacements.push((segment, rewrite, step)),
+                None if survey.removed_count_in(segment) > 0 => {
+                    return Err(unplanned_records_error(&segment.file.path));
+                }
                 None => {}
             }
             // After a crash, the records that replace older ones may be only in the page cache.
             storage.sync_file(&segment.file.path)?;
         }
         storage.sync_dir(&dir)?;
-        for (segment, rewrite, step) in work {
-            if context.is_cancelled() {
-                return Err(ApplyFailure::Stopped);
-            }
+        for (segment, rewrite, step) in replacements {
+            stop_if_requested(context)?;
             let swap = SegmentSwap { storage, dir: &dir, base_offset: rewrite.base_offset, state_dir: job.state_dir };
             let limits = self.plan.config.limits();
-            let is_done = survey.removed_from(segment) == 0;
-            if is_done {
+            let is_already_compacted = survey.removed_count_in(segment) == 0;
+            if is_already_compacted {
                 // An interrupted run has replaced the segment, and perhaps not its indexes.
-                swap.write_indexes(&survey.survivors(&reader, segment, limits, None)?)?;
+                // Without a writer (`None`), `compact_segment` only computes the length and the indexes.
+                swap.write_indexes(&survey.compact_segment(&reader, segment, limits, None)?)?;
             } else {
                 if let Some(meter) = &mut meter {
-                    meter.promise(segment.file.allocated.saturating_sub(rewrite.new_allocated()));
+                    meter.expect_gain(segment.file.allocated_bytes.saturating_sub(rewrite.new_allocated()));
                 }
-                let len = if survey.is_emptied(segment) { 0 } else { rewrite.new_len.max(1) };
+                // `replace` empties the segment for a length of 0, so a segment with survivors gets at least 1.
+                let new_len = if survey.becomes_empty(segment) { 0 } else { rewrite.new_len.max(1) };
                 let is_disposable = survey.is_disposable(segment);
-                swap.replace(len, is_disposable, &|write| survey.survivors(&reader, segment, limits, Some(write)))?;
+                swap.replace(new_len, is_disposable, &|write| {
+                    survey.compact_segment(&reader, segment, limits, Some(write))
+                })?;
             }
-            self.record(&job.shared, step);
+            self.record_step(&job.shared, step);
             if let Some(meter) = &mut meter {
-                meter.confirm(&job.shared, false)?;
+                // `false` means that the rest of the compaction loses no records.
+                meter.check_gain(&job.shared, false)?;
             }
         }
         Ok(())
     }
 
-    fn record(&mut self, shared: &ApplyShared<'_>, step: &'a Step) {
+    fn record_step(&mut self, shared: &ApplyShared<'_>, step: &'a Step) {
         tracing::debug!(target: "engine", dir = ?self.plan.dir_name, file = ?step.file, "Applied a step");
-        self.audit.add(step, None, None);
+        self.audit.add_step(step, None, None);
         shared.emit_step(self.log_dir, self.plan, step);
     }
 }
 
-fn unplanned(path: &Path) -> ApplyFailure {
+fn unplanned_records_error(path: &Path) -> ApplyFailure {
     ApplyFailure::Failed(format!("{} has other records than when the plan was made. Create a new plan", path.display()))
 }
 
 /// Checks that only an interrupted run of `plan` has changed the partition in `dir`. Such a run adds no byte to a
 /// segment, and leaves the other files as they are, apart from the indexes and the stale files.
-pub(super) fn check_resumed(storage: &dyn Storage, dir: &Path, plan: &PartitionPlan) -> Result<(), StampError> {
+pub(super) fn check_resumed_compaction(
+    storage: &dyn Storage,
+    dir: &Path,
+    plan: &PartitionPlan,
+) -> Result<(), StampError> {
     let listed = storage.list(dir)?;
     let rewrites: BTreeMap<_, _> = plan.rewrites().into_iter().map(|rewrite| (rewrite.base_offset, rewrite)).collect();
     let is_guarded = |base_offset| listed.iter().any(|file| guarded_segment(&file.name) == Some(base_offset));
-    let is_disposable = |name: &str| match PartitionFile::parse(name) {
+    let may_change = |name: &str| match PartitionFile::parse(name) {
         PartitionFile::Segment { kind: FileKind::Index | FileKind::TimeIndex, .. }
         | PartitionFile::Cleaned { .. }
         | PartitionFile::Deleted => true,
         _ => guarded_segment(name).is_some() || plan.steps.iter().any(|step| step.file == name && is_removal(step)),
     };
     let mut stamps: BTreeMap<_, _> = plan.stamps.iter().map(|stamp| (stamp.name.as_str(), stamp)).collect();
-    for file in listed.iter().filter(|file| !is_disposable(&file.name)) {
-        let stamp = stamps.remove(file.name.as_str()).ok_or_else(|| changed(dir, &file.name, "was created"))?;
+    for file in listed.iter().filter(|file| !may_change(&file.name)) {
+        let stamp =
+            stamps.remove(file.name.as_str()).ok_or_else(|| stale_file_error(dir, &file.name, "was created"))?;
         let base_offset = if PartitionFile::parse(&file.name).is_log() { leading_offset(&file.name) } else { None };
         let is_rewritten = base_offset.is_some_and(|base_offset| {
-            let is_finished = plan.compaction_end().is_none() || rewrites.contains_key(&base_offset);
-            is_guarded(base_offset) || is_finished && (file.stat.mtime_ns == stamp.mtime_ns || file.stat.len == 0)
+            // A plan without an end only finishes an interrupted job.
+            let is_planned = plan.compaction_end().is_none() || rewrites.contains_key(&base_offset);
+            // A replaced segment keeps its modification time, unless the run ended just after it had emptied it.
+            let looks_replaced = file.stat.mtime_ns == stamp.mtime_ns || file.stat.len == 0;
+            is_guarded(base_offset) || (is_planned && looks_replaced)
         });
-        if !is_rewritten && (stamp.len, stamp.mtime_ns) != (file.stat.len, file.stat.mtime_ns) {
-            return Err(changed(dir, &file.name, "was modified"));
+        if !is_rewritten && (stamp.len != file.stat.len || stamp.mtime_ns != file.stat.mtime_ns) {
+            return Err(stale_file_error(dir, &file.name, "was modified"));
         }
     }
-    match stamps.into_keys().find(|name| !is_disposable(name)) {
-        Some(name) => Err(changed(dir, name, "was deleted")),
+    match stamps.into_keys().find(|name| !may_change(name)) {
+        Some(name) => Err(stale_file_error(dir, name, "was deleted")),
         None => Ok(()),
     }
 }
@@ -264,50 +279,51 @@ pub(super) fn check_compaction_space(plan: &RecoveryPlan, state_dir: &Path) -> R
     if compactions.is_empty() {
         return Ok(());
     }
-    let compacted = |log: &PartitionPlan| {
+    let compaction_gain = |log: &PartitionPlan| {
         let rewrites = log.rewrites().into_iter();
         rewrites.map(|rewrite| rewrite.allocated.saturating_sub(rewrite.new_allocated())).sum::<u64>().min(freed(log))
     };
-    let mut gained: BTreeMap<Option<u64>, u64> = BTreeMap::new();
+    // For each pool, this is the space that is freed before the next compaction starts.
+    let mut gained_by_pool: BTreeMap<Option<u64>, u64> = BTreeMap::new();
     for dir in &plan.log_dirs {
         let deleted =
-            dir.partitions.iter().map(|log| freed(log) - if log.is_compaction() { compacted(log) } else { 0 });
-        *gained.entry(pool_of(&dir.path)).or_default() += deleted.sum::<u64>();
+            dir.partitions.iter().map(|log| freed(log) - if log.is_compaction() { compaction_gain(log) } else { 0 });
+        *gained_by_pool.entry(pool_id_of(&dir.path)).or_default() += deleted.sum::<u64>();
     }
     for (dir, log) in compactions.into_iter().filter_map(|(at, log)| Some((plan.log_dirs.get(at)?, log))) {
-        let need = CompactionNeed::of(&log.rewrites());
-        let gained = gained.entry(pool_of(&dir.path)).or_default();
+        let need = CompactionNeed::for_rewrites(&log.rewrites());
+        let gained = gained_by_pool.entry(pool_id_of(&dir.path)).or_default();
         let free = VolumeSpace::of(&dir.path).map_err(|error| error.message())?.free + *gained;
-        if need.beside > free && need.staged > staging_space(state_dir, &dir.path) {
+        if need.on_own_volume > free && need.on_other_volume > staging_space(state_dir, &dir.path) {
             return Err(format!(
                 "compacting {} needs {} more on the volume of {}, or a state dir with {} free on another disk, \
                  outside memory and a pod's ephemeral storage: choose one with --state-dir DIR",
                 log.dir_name,
-                size_text(need.beside - free),
+                size_text(need.on_own_volume - free),
                 dir.path.display(),
-                size_text(need.staged)
+                size_text(need.on_other_volume)
             ));
         }
-        *gained += compacted(log);
+        *gained += compaction_gain(log);
     }
     Ok(())
 }
 
 /// Passes the survivors of a segment to a writer.
-type SurvivorSource<'a> = dyn Fn(&mut PieceWriter<'_>) -> Result<Survivors, CompactionError> + 'a;
+type SurvivorSource<'a> = dyn Fn(&mut PieceWriter<'_>) -> Result<CompactedSegment, CompactionError> + 'a;
 
 /// Returns the bytes that can be staged in `state_dir` for a partition on the volume of `dir`. Memory and a pod's
 /// ephemeral storage do not count, because the staged records have no other copy.
 pub(crate) fn staging_space(state_dir: &Path, dir: &Path) -> u64 {
-    let place = existing_ancestor(&std::path::absolute(state_dir).unwrap_or_default());
-    let is_lasting = Volume::of(&place).is_ok_and(|volume| !volume.is_memory() && !volume.is_pod_storage());
-    if !is_lasting || pool_of(&place) == pool_of(dir) {
+    let existing_dir = existing_ancestor(&std::path::absolute(state_dir).unwrap_or_default());
+    let is_persistent = Volume::of(&existing_dir).is_ok_and(|volume| !volume.is_memory() && !volume.is_pod_storage());
+    if !is_persistent || pool_id_of(&existing_dir) == pool_id_of(dir) {
         return 0;
     }
-    VolumeSpace::of(&place).map_or(0, |space| space.free.saturating_sub(STATE_DIR_RESERVE))
+    VolumeSpace::of(&existing_dir).map_or(0, |space| space.free.saturating_sub(STATE_DIR_RESERVE))
 }
 
-/// One segment of the partition in `dir`.
+/// Replaces the segment with `base_offset` in the partition directory `dir`.
 struct SegmentSwap<'a> {
     storage: &'a dyn Storage,
     dir: &'a Path,
@@ -327,7 +343,7 @@ impl SegmentSwap<'_> {
         let has_index = self.exists(&self.path(FileKind::Index));
         let survivors = if len == 0 {
             self.truncate(mtime_ns)?;
-            Survivors::default()
+            CompactedSegment::default()
         } else if let Some(survivors) = self.replace_beside(len, mtime_ns, source)? {
             survivors
         } else if is_disposable && staging_space(self.state_dir, self.dir) < len {
@@ -338,15 +354,15 @@ impl SegmentSwap<'_> {
         if !has_index {
             // A segment that had no offset index gets none. Only its absence makes Kafka rebuild the transaction index,
             // which may be missing as well.
-            return Ok(self.remove(&self.path(FileKind::Index))?);
+            return Ok(self.remove_if_exists(&self.path(FileKind::Index))?);
         }
         Ok(self.write_indexes(&survivors)?)
     }
 
     fn truncate(&self, mtime_ns: i64) -> Result<(), DiskError> {
         let log = self.path(FileKind::Log);
-        self.empty(FileKind::Index)?;
-        self.empty(FileKind::TimeIndex)?;
+        self.empty_index(FileKind::Index)?;
+        self.empty_index(FileKind::TimeIndex)?;
         self.storage.set_len(&log, 0)?;
         self.storage.set_mtime(&log, mtime_ns)?;
         self.storage.sync_file(&log)
@@ -359,7 +375,7 @@ impl SegmentSwap<'_> {
         len: u64,
         mtime_ns: i64,
         source: &SurvivorSource<'_>,
-    ) -> Result<Survivors, ApplyFailure> {
+    ) -> Result<CompactedSegment, ApplyFailure> {
         let mut bytes = Vec::new();
         let survivors = source(&mut |piece| {
             bytes.extend_from_slice(piece);
@@ -373,25 +389,25 @@ impl SegmentSwap<'_> {
         Ok(written.unwrap_or_default())
     }
 
-    /// Returns `None` if the volume has no room for the survivors. The segment is then unchanged.
+    /// Writes the survivors to a `.cleaned` file and renames it. Returns `None`, with no change, if they do not fit.
     fn replace_beside(
         &self,
         len: u64,
         mtime_ns: i64,
         source: &SurvivorSource<'_>,
-    ) -> Result<Option<Survivors>, ApplyFailure> {
+    ) -> Result<Option<CompactedSegment>, ApplyFailure> {
         let log = self.path(FileKind::Log);
         let temp = with_suffix(&log, CLEANED_SUFFIX);
-        self.remove(&temp)?;
+        self.remove_if_exists(&temp)?;
         let space = VolumeSpace::of(self.dir)?;
         if space.total > 0 && space.free < len {
             return Ok(None);
         }
-        let survivors = match self.write_new(&temp, &self.owner(&log)?, mtime_ns, source) {
+        let survivors = match self.write_survivors(&temp, &self.owner(&log)?, mtime_ns, source) {
             Err(CompactionError::Disk(error)) if error.is_out_of_space() => return Ok(None),
             written => written?,
         };
-        self.empty(FileKind::Index)?;
+        self.empty_index(FileKind::Index)?;
         self.storage.rename(&temp, &log)?;
         self.storage.sync_dir(self.dir)?;
         Ok(Some(survivors))
@@ -404,7 +420,7 @@ impl SegmentSwap<'_> {
         len: u64,
         mtime_ns: i64,
         source: &SurvivorSource<'_>,
-    ) -> Result<Survivors, ApplyFailure> {
+    ) -> Result<CompactedSegment, ApplyFailure> {
         if staging_space(self.state_dir, self.dir) < len {
             return Err(ApplyFailure::Failed(format!(
                 "the records that stay in {} need {}, on its volume or in a state dir on another disk (--state-dir DIR)",
@@ -417,11 +433,11 @@ impl SegmentSwap<'_> {
         let folder = self.state_dir.join(STAGING_FOLDER);
         self.storage.create_dir(&folder)?;
         let owner = Ownership { mode: 0o600, attributes: Vec::new(), ..self.owner(&folder)? };
-        let survivors = self.write_new(&temp, &owner, mtime_ns, source)?;
+        let survivors = self.write_survivors(&temp, &owner, mtime_ns, source)?;
         self.storage.rename(&temp, &staged)?;
         // The folder and the state dir may be new as well.
         self.storage.sync_volume(&folder)?;
-        self.empty(FileKind::Index)?;
+        self.empty_index(FileKind::Index)?;
         self.set_guard()?;
         self.copy_back(&staged)?;
         Ok(survivors)
@@ -436,11 +452,11 @@ impl SegmentSwap<'_> {
                  job. Only if that is lost, delete {}, and find out with {} which records are missing",
                 self.path(FileKind::Log).display(),
                 staged.display(),
-                self.guard().display(),
+                self.guard_path().display(),
                 CommandLine::verify()
             )));
         }
-        let survivors = check_batches(self.storage, &staged, self.base_offset, limits)?;
+        let survivors = verify_and_index(self.storage, &staged, self.base_offset, limits)?;
         self.copy_back(&staged)?;
         Ok(self.write_indexes(&survivors)?)
     }
@@ -448,7 +464,7 @@ impl SegmentSwap<'_> {
     /// Renames the offset index to the guard, or creates an empty guard. Kafka does not start while that file exists.
     fn set_guard(&self) -> Result<(), DiskError> {
         let index = self.path(FileKind::Index);
-        let guard = self.guard();
+        let guard = self.guard_path();
         let set = || {
             if self.exists(&index) {
                 return self.storage.rename(&index, &guard);
@@ -458,7 +474,7 @@ impl SegmentSwap<'_> {
         match set() {
             // The directory needs a free entry. Kafka loads a segment without a time index.
             Err(error) if error.is_out_of_space() => {
-                self.remove(&self.path(FileKind::TimeIndex))?;
+                self.remove_if_exists(&self.path(FileKind::TimeIndex))?;
                 set()?;
             }
             other => other?,
@@ -485,35 +501,36 @@ impl SegmentSwap<'_> {
             }
             other => other?,
         }
-        self.storage.rename(&self.guard(), &self.path(FileKind::Index))?;
+        self.storage.rename(&self.guard_path(), &self.path(FileKind::Index))?;
         self.storage.sync_dir(self.dir)?;
         self.storage.remove(staged)
     }
 
     /// Writes the survivors to the new file `path`, and syncs it. After an error there is no such file.
-    fn write_new(
+    fn write_survivors(
         &self,
         path: &Path,
         owner: &Ownership,
         mtime_ns: i64,
         source: &SurvivorSource<'_>,
-    ) -> Result<Survivors, CompactionError> {
+    ) -> Result<CompactedSegment, CompactionError> {
         let write = || {
-            let mut is_begun = false;
+            let mut is_created = false;
             let survivors = source(&mut |piece| {
-                if std::mem::replace(&mut is_begun, true) {
+                if is_created {
                     return append_to_file(path, piece);
                 }
+                is_created = true;
                 self.storage.write_file(path, piece, owner)
             })?;
             self.storage.set_mtime(path, mtime_ns)?;
             self.storage.sync_file(path)?;
             Ok(survivors)
         };
-        write().inspect_err(|_| drop(self.remove(path)))
+        write().inspect_err(|_| drop(self.remove_if_exists(path)))
     }
 
-    fn empty(&self, kind: FileKind) -> Result<(), DiskError> {
+    fn empty_index(&self, kind: FileKind) -> Result<(), DiskError> {
         let index = self.path(kind);
         if !self.exists(&index) {
             return Ok(());
@@ -523,7 +540,7 @@ impl SegmentSwap<'_> {
     }
 
     /// Writes the indexes of the new segment, unless it has no offset index.
-    fn write_indexes(&self, survivors: &Survivors) -> Result<(), DiskError> {
+    fn write_indexes(&self, survivors: &CompactedSegment) -> Result<(), DiskError> {
         if !self.exists(&self.path(FileKind::Index)) {
             return Ok(());
         }
@@ -538,7 +555,7 @@ impl SegmentSwap<'_> {
             match written.and_then(|()| self.storage.rename(&temp, &path)) {
                 Err(error) if error.is_out_of_space() => {
                     tracing::warn!(target: "engine", ?path, "There is no room for a new index. Kafka works without it");
-                    self.remove(&temp)?;
+                    self.remove_if_exists(&temp)?;
                 }
                 other => other?,
             }
@@ -550,17 +567,17 @@ impl SegmentSwap<'_> {
         self.dir.join(segment_file_name(self.base_offset, kind))
     }
 
-    fn guard(&self) -> PathBuf {
+    fn guard_path(&self) -> PathBuf {
         self.dir.join(guard_name(self.base_offset))
     }
 
-    /// The name depends on the broker and the partition, because two brokers can share a state dir. It does not depend on
-    /// the path or the inode, which change when the log dir is copied to a larger volume.
+    /// Returns where the survivors are staged. The name depends on the broker and the partition, because two brokers
+    /// can share a state dir. It does not depend on the path or the inode, which change when the log dir is copied.
     fn staged_path(&self) -> Result<PathBuf, DiskError> {
         let path = self.dir.with_file_name(META_PROPERTIES);
         let bytes = if_exists(read_whole(self.storage, &path, limits::PROPERTIES_FILE.bytes()))?;
         let meta = bytes.and_then(|bytes| MetaProperties::parse(&bytes).ok());
-        let (cluster, node) = meta.map_or((None, None), |meta| (meta.cluster_id, meta.node_id));
+        let (cluster, node) = meta.map_or_default(|meta| (meta.cluster_id, meta.node_id));
         let partition = self.dir.file_name().unwrap_or_default().display();
         let identity = format!("{}/{}/{partition}", cluster.unwrap_or_default(), node.unwrap_or(-1));
         let hash = SipHasher13::new().hash(identity.as_bytes()).as_u128();
@@ -577,7 +594,7 @@ impl SegmentSwap<'_> {
         !self.storage.stat(path).is_err_and(|error| error.is_not_found())
     }
 
-    fn remove(&self, path: &Path) -> Result<(), DiskError> {
+    fn remove_if_exists(&self, path: &Path) -> Result<(), DiskError> {
         if self.exists(path) { self.storage.remove(path) } else { Ok(()) }
     }
 }

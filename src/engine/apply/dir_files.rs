@@ -1,12 +1,16 @@
 //! Updates a log dir's checkpoints and clean shutdown marker before and after the partition steps.
 //!
 //! After a recovery, the recovery points and then the marker tell Kafka what it need not scan at startup. An undo
-//! reverts these files first. A `LogDirPlan` lists the writes: `lowered` for a truncation, `arrival` and `departure`
-//! for the target and the source of a move, `mends` for repairs, and `hand_over` for the end of a recovery.
+//! reverts these files first. A `LogDirPlan` lists the writes:
+//!
+//! - `lowered`: the checkpoints after a truncation.
+//! - `arrival` and `departure`: the checkpoints in the target and in the source of a partition move.
+//! - `mends`: repairs of top-level files and directories.
+//! - `hand_over`: whether a recovery ends by writing the recovery points, and the marker too (`Clean`).
 
 use std::path::Path;
 
-use super::checks::is_changed;
+use super::checks::changes_log_dir;
 use super::partition::ApplyShared;
 use super::repair::apply_repair;
 use crate::disk::{DiskError, LogDirListing, Ownership, Storage, if_exists};
@@ -14,8 +18,8 @@ use crate::engine::EngineError;
 use crate::engine::backup::journal::{CheckpointBackup, DirBackups, Journal, JournalLine};
 use crate::engine::backup::quarantine::{QuarantineDir, RemovedRange, restore_to_temp, verify_backup, with_suffix};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::engine::read::dir_facts::stamps;
-use crate::engine::read::file_metadata::stamp;
+use crate::engine::read::dir_facts::top_level_stamps;
+use crate::engine::read::file_metadata::file_stamp;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
     RECOVERY_POINT_CHECKPOINT,
@@ -27,8 +31,8 @@ use crate::plan::{
     StepContent,
 };
 
-/// Backs up the marker and the checkpoints that the apply will delete or replace. The originals do not change.
-pub(in crate::engine) fn back_up_dir_files(
+/// Backs up the marker and checkpoints that the apply changes, unless `quarantine` has no `root` dir for backups.
+pub(super) fn back_up_dir_files(
     storage: &dyn Storage,
     quarantine: QuarantineDir<'_>,
     journal: &Journal,
@@ -37,51 +41,51 @@ pub(in crate::engine) fn back_up_dir_files(
     if quarantine.root.is_none() {
         return Ok(());
     }
-    let keep = |name: &str| -> Result<Option<SavedFile>, DiskError> {
+    let back_up = |name: &str| -> Result<Option<SavedFile>, DiskError> {
         let path = plan.path.join(name);
         let Some(stat) = if_exists(storage.stat(&path))? else {
             return Ok(None);
         };
-        let stamp = stamp(name, &stat);
-        let cut = RemovedRange {
+        let stamp = file_stamp(name, &stat);
+        let range = RemovedRange {
             path: &path,
             stamp: &stamp,
             from: 0,
             until: stat.len,
             // The marker is emptied in place, which would also empty a hard link to it.
-            in_place: name == CLEAN_SHUTDOWN_MARKER,
+            is_modified_in_place: name == CLEAN_SHUTDOWN_MARKER,
             quarantine: Quarantine::Keep,
         };
-        Ok(quarantine.back_up_or_keep(cut, &plan.path)?.file)
+        Ok(quarantine.back_up_or_keep_original(range, &plan.path)?.saved_file)
     };
-    let mut kept = DirBackups::default();
+    let mut backups = DirBackups::default();
     if plan.removes_marker || plan.empties_marker() {
-        kept.marker = keep(CLEAN_SHUTDOWN_MARKER)?;
+        backups.marker = back_up(CLEAN_SHUTDOWN_MARKER)?;
     }
     for (name, content) in written_checkpoints(plan) {
-        kept.checkpoints.push(CheckpointBackup { kept: keep(&name)?, name, sha256: content.sha256, len: content.len });
+        let kept = back_up(&name)?;
+        backups.checkpoints.push(CheckpointBackup { name, kept, sha256: content.sha256, len: content.len });
     }
-    if kept == DirBackups::default() {
+    if backups == DirBackups::default() {
         return Ok(());
     }
-    journal.write(&JournalLine::Dir { dir: plan.path.clone(), kept })
+    journal.write(&JournalLine::Dir { dir: plan.path.clone(), kept: backups })
 }
 
 /// Returns the name and content of every checkpoint write. A truncation may write the recovery points twice.
-pub(in crate::engine) fn written_checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
-    let mut all = checkpoints(plan);
-    if let Some(points) = plan.lowered.as_ref().and_then(|lowered| lowered.recovery_points.as_ref()) {
-        let lowered = (RECOVERY_POINT_CHECKPOINT.to_owned(), StepContent::new(encode(points)));
+pub(super) fn written_checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
+    let mut all = final_checkpoints(plan);
+    if let Some(points) = lowered_recovery_points(plan) {
+        let lowered = (RECOVERY_POINT_CHECKPOINT.to_owned(), StepContent::new(encode_checkpoint(points)));
         if !all.contains(&lowered) {
             all.push(lowered);
         }
     }
-    all.extend(plan.arrival.iter().flat_map(moved_checkpoints));
+    all.extend(plan.arrival.iter().flat_map(checkpoints_of_move));
     all
 }
 
-/// Returns the name and content of each checkpoint that a move writes.
-fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, StepContent)> {
+fn checkpoints_of_move(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, StepContent)> {
     [
         (RECOVERY_POINT_CHECKPOINT, &moved.recovery_points),
         (LOG_START_CHECKPOINT, &moved.log_starts),
@@ -89,31 +93,34 @@ fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, 
         (CLEANER_CHECKPOINT, &moved.cleaner_offsets),
     ]
     .into_iter()
-    .filter_map(|(name, entries)| Some((name.to_owned(), StepContent::new(encode(entries.as_ref()?)))))
+    .filter_map(|(name, entries)| Some((name.to_owned(), StepContent::new(encode_checkpoint(entries.as_ref()?)))))
 }
 
 /// Returns the name and final content of each checkpoint that the apply writes.
-fn checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
+fn final_checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
     let lowered = plan.lowered.as_ref();
     let handed_over = if plan.hand_over == HandOver::None { None } else { plan.recovery_points.as_ref() };
-    let points = handed_over.or_else(|| lowered?.recovery_points.as_ref());
-    [
-        (RECOVERY_POINT_CHECKPOINT, points),
+    let offset_checkpoints = [
+        (RECOVERY_POINT_CHECKPOINT, handed_over.or_else(|| lowered_recovery_points(plan))),
         (HIGH_WATERMARK_CHECKPOINT, lowered.and_then(|lowered| lowered.high_watermarks.as_ref())),
         (CLEANER_CHECKPOINT, lowered.and_then(|lowered| lowered.cleaner_offsets.as_ref())),
         (LOG_START_CHECKPOINT, plan.log_starts.as_ref()),
-    ]
-    .into_iter()
-    .filter_map(|(name, entries)| Some((name.to_owned(), StepContent::new(encode(entries?)))))
-    .chain(plan.mends.iter().filter_map(|repair| match repair {
+    ];
+    let encoded = offset_checkpoints
+        .into_iter()
+        .filter_map(|(name, entries)| Some((name.to_owned(), StepContent::new(encode_checkpoint(entries?)))));
+    let repaired = plan.mends.iter().filter_map(|repair| match repair {
         DirRepair::Write { file, text, .. } => Some((file.clone(), StepContent::new(text.clone().into_bytes()))),
         _ => None,
-    }))
-    .chain(plan.departure.iter().flat_map(moved_checkpoints))
-    .collect()
+    });
+    encoded.chain(repaired).chain(plan.departure.iter().flat_map(checkpoints_of_move)).collect()
 }
 
-fn encode(entries: &[CheckpointEntry]) -> Vec<u8> {
+fn lowered_recovery_points(plan: &LogDirPlan) -> Option<&Vec<CheckpointEntry>> {
+    plan.lowered.as_ref()?.recovery_points.as_ref()
+}
+
+fn encode_checkpoint(entries: &[CheckpointEntry]) -> Vec<u8> {
     let entries = entries.iter().map(|entry| (entry.topic_partition.clone(), entry.offset)).collect();
     OffsetCheckpoint::new(entries).encode()
 }
@@ -129,8 +136,9 @@ fn remove_marker(storage: &dyn Storage, log_dir: &Path) -> Result<(), DiskError>
     storage.sync_dir(log_dir)
 }
 
-/// Durably takes the broker epoch out of the marker before a replica is shortened. This needs no free space.
-pub(in crate::engine) fn empty_marker(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
+/// Durably empties the marker before a replica is shortened. With the broker epoch from the marker, the replica would
+/// stay an eligible leader, which the controller elects without comparing logs. Emptying needs no free space.
+pub(super) fn clear_marker_epoch(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
     if !plan.empties_marker() {
         return Ok(());
     }
@@ -143,20 +151,16 @@ pub(in crate::engine) fn empty_marker(storage: &dyn Storage, plan: &LogDirPlan) 
 }
 
 /// Writes a log dir's final checkpoints, repairs and marker. All partition steps must already be durable.
-pub(in crate::engine) fn finish_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), EngineError> {
+pub(super) fn write_final_dir_files(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), EngineError> {
     let storage = shared.storage;
-    let journal = shared.journal;
     remove_temp_checkpoints(storage, plan)?;
-    if plan.removes_marker
-        && plan.undo.is_none()
-        && plan.lowered.is_none()
-        && plan.arrival.is_none()
-        && plan.hand_over != HandOver::Clean
-    {
+    // An undo, a truncation and the target of a move remove the marker before their steps. `Clean` overwrites it below.
+    let is_removed_earlier = plan.undo.is_some() || plan.lowered.is_some() || plan.arrival.is_some();
+    if plan.removes_marker && !is_removed_earlier && plan.hand_over != HandOver::Clean {
         remove_marker(storage, &plan.path)?;
     }
-    for (name, content) in checkpoints(plan) {
-        edit_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
+    for (name, content) in final_checkpoints(plan) {
+        write_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
     }
     for repair in &plan.mends {
         apply_repair(storage, &plan.path, repair)?;
@@ -164,28 +168,29 @@ pub(in crate::engine) fn finish_log_dir(shared: &ApplyShared<'_>, plan: &LogDirP
     if plan.hand_over == HandOver::Clean {
         // The marker is empty: every Kafka release then skips the scan, and none reads a broker epoch from it.
         let marker = plan.path.join(CLEAN_SHUTDOWN_MARKER);
-        storage.write_file(&marker, b"", &shared.owner.of_file(&plan.path, &marker)?)?;
+        storage.write_file(&marker, b"", &shared.owner.for_file(&plan.path, &marker)?)?;
         storage.sync_file(&marker)?;
         storage.sync_dir(&plan.path)?;
     }
+    // The `late` steps of an undo restore the files that must wait until the partitions have their records again.
     for step in plan.undo.iter().flat_map(|undo| &undo.late) {
         revert_file(storage, &plan.path, step)?;
     }
-    if !is_changed(plan) {
+    if !changes_log_dir(plan) {
         return Ok(());
     }
+    // The journal records the state in which the apply leaves these files, so that an undo can detect later changes.
     let listing = LogDirListing::read(storage, &plan.path)?;
-    Ok(journal.write(&JournalLine::DirLeft { dir: plan.path.clone(), stamps: stamps(&listing) })?)
+    Ok(shared.journal.write(&JournalLine::DirLeft { dir: plan.path.clone(), stamps: top_level_stamps(&listing) })?)
 }
 
-/// Returns the steps of an undo on the top-level files of a log dir.
-pub(super) fn undo_steps(plan: &LogDirPlan) -> impl Iterator<Item = &Step> {
+pub(super) fn top_level_undo_steps(plan: &LogDirPlan) -> impl Iterator<Item = &Step> {
     plan.undo.iter().flat_map(|undo| undo.checkpoints.iter().chain(&undo.marker).chain(&undo.late))
 }
 
 /// Verifies the backups of the marker and the checkpoints that an undo will restore.
-pub(in crate::engine) fn check_dir_undo(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
-    for step in undo_steps(plan) {
+pub(super) fn verify_dir_backups(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
+    for step in top_level_undo_steps(plan) {
         if let StepAction::Restore { kept, .. } = &step.action {
             verify_backup(storage, kept)?;
         }
@@ -197,20 +202,20 @@ pub(in crate::engine) fn check_dir_undo(storage: &dyn Storage, plan: &LogDirPlan
 ///
 /// The order is: remove the marker that the apply wrote, restore the checkpoints, restore the original marker. The
 /// original marker comes back before the steps because they assume a startup that finds it.
-pub(in crate::engine) fn revert_dir_files(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
-    let Some(undo) = &plan.undo else {
-        return Ok(());
-    };
-    let put_back = |step| revert_file(storage, &plan.path, step);
-    match &undo.marker {
-        Some(marker) if plan.removes_marker => put_back(marker)?,
-        None if plan.removes_marker => remove_marker(storage, &plan.path)?,
-        _ => {}
+pub(super) fn revert_dir_files(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
+    let Some(undo) = &plan.undo else { return Ok(()) };
+    let revert = |step| revert_file(storage, &plan.path, step);
+    // In an undo, `removes_marker` means that the apply wrote a marker. Restoring the original overwrites that one.
+    if plan.removes_marker {
+        match &undo.marker {
+            Some(marker) => revert(marker)?,
+            None => remove_marker(storage, &plan.path)?,
+        }
     }
     undo.mends.iter().try_for_each(|repair| apply_repair(storage, &plan.path, repair))?;
-    undo.checkpoints.iter().try_for_each(put_back)?;
+    undo.checkpoints.iter().try_for_each(revert)?;
     match &undo.marker {
-        Some(marker) if !plan.removes_marker => put_back(marker),
+        Some(marker) if !plan.removes_marker => revert(marker),
         _ => Ok(()),
     }
 }
@@ -240,7 +245,7 @@ fn revert_file(storage: &dyn Storage, log_dir: &Path, step: &Step) -> Result<(),
 ///
 /// A truncation lowers the recovery points, so that a startup after any prefix of the steps scans the truncated
 /// segment. The target of a move gets its entries, so that a startup that finds the partition there also finds those.
-pub(in crate::engine) fn begin_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
+pub(super) fn write_early_dir_files(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
     if plan.lowered.is_none() && plan.arrival.is_none() {
         return Ok(());
     }
@@ -248,11 +253,11 @@ pub(in crate::engine) fn begin_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPl
     if plan.removes_marker {
         remove_marker(shared.storage, &plan.path)?;
     }
-    if let Some(points) = plan.lowered.as_ref().and_then(|lowered| lowered.recovery_points.as_ref()) {
-        edit_checkpoint(shared, plan, RECOVERY_POINT_CHECKPOINT, &encode(points))?;
+    if let Some(points) = lowered_recovery_points(plan) {
+        write_checkpoint(shared, plan, RECOVERY_POINT_CHECKPOINT, &encode_checkpoint(points))?;
     }
-    for (name, content) in plan.arrival.iter().flat_map(moved_checkpoints) {
-        edit_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
+    for (name, content) in plan.arrival.iter().flat_map(checkpoints_of_move) {
+        write_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
     }
     Ok(())
 }
@@ -260,10 +265,8 @@ pub(in crate::engine) fn begin_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPl
 /// Removes the temporary checkpoint files of a killed run.
 fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
     let repaired = plan.mends.iter().map(DirRepair::name);
-    for name in [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT, LOG_START_CHECKPOINT]
-        .into_iter()
-        .chain(repaired)
-    {
+    let names = [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT, LOG_START_CHECKPOINT];
+    for name in names.into_iter().chain(repaired) {
         let temp = with_suffix(&plan.path.join(name), TEMP_SUFFIX);
         match storage.stat(&temp) {
             Err(error) if error.is_not_found() => {}
@@ -273,17 +276,17 @@ fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(
     Ok(())
 }
 
-/// Writes a checkpoint of `plan`. A truncation and a move change single entries, so the file keeps almost the
-/// modification time that Kafka gave it.
-fn edit_checkpoint(shared: &ApplyShared<'_>, plan: &LogDirPlan, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
+/// Writes a checkpoint of `plan`. Its modification time shows when the broker last ran, so a truncation or a move only
+/// adds 1 ns to that time (`edited_at`). That is enough for a stored plan to notice the edit.
+fn write_checkpoint(shared: &ApplyShared<'_>, plan: &LogDirPlan, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
     let path = plan.path.join(name);
     let is_edit = plan.lowered.is_some() || plan.arrival.is_some() || plan.departure.is_some();
-    let before = is_edit.then(|| shared.storage.stat(&path).ok()).flatten();
-    let owner = shared.owner.of_file(&plan.path, &path)?;
-    replace_file(shared.storage, &plan.path, name, bytes, &owner, before.map(|stat| edited_at(stat.mtime_ns)))
+    let old_file = if is_edit { shared.storage.stat(&path).ok() } else { None };
+    let owner = shared.owner.for_file(&plan.path, &path)?;
+    replace_file(shared.storage, &plan.path, name, bytes, &owner, old_file.map(|stat| edited_at(stat.mtime_ns)))
 }
 
-/// Durably creates or replaces a file at the top of a log dir.
+/// Durably creates or replaces a file at the top of a log dir. Without `mtime_ns`, it gets the current time.
 pub(super) fn replace_file(
     storage: &dyn Storage,
     log_dir: &Path,

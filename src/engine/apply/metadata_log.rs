@@ -17,12 +17,12 @@ use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, StepAction};
 use crate::terms::CommandLine;
 
 /// Checks whether krescue created this file during an apply. Such a file is no sign that a directory has changed.
-pub(in crate::engine) fn is_own_file(name: &str) -> bool {
+pub(in crate::engine) fn is_krescue_file(name: &str) -> bool {
     name.ends_with(TEMP_SUFFIX) || name == GUARD_FILE
 }
 
 /// The metadata log of a plan that repairs it, or of the undo of such a plan.
-pub(in crate::engine) struct MetadataLog<'a> {
+pub(in crate::engine) struct MetadataLogGuard<'a> {
     storage: &'a dyn Storage,
     log_dir: &'a Path,
     dir: PathBuf,
@@ -30,9 +30,9 @@ pub(in crate::engine) struct MetadataLog<'a> {
     is_undo: bool,
 }
 
-impl<'a> MetadataLog<'a> {
+impl<'a> MetadataLogGuard<'a> {
     /// Returns `None` for any other plan.
-    pub(in crate::engine) fn of(storage: &'a dyn Storage, plan: &'a RecoveryPlan) -> Option<Self> {
+    pub(in crate::engine) fn for_plan(storage: &'a dyn Storage, plan: &'a RecoveryPlan) -> Option<Self> {
         if !matches!(plan.act, PlanKind::Metadata(_)) {
             return None;
         }
@@ -48,36 +48,37 @@ impl<'a> MetadataLog<'a> {
     }
 
     /// Checks whether an interrupted apply left the guard file.
-    pub(in crate::engine) fn is_guarded(&self) -> bool {
+    pub(in crate::engine) fn has_guard_file(&self) -> bool {
         self.storage.stat(&self.dir.join(GUARD_FILE)).is_ok()
     }
 
-    /// Creates the directory if it is lost, and keeps all of it in the plan's `quarantine` folder. Kafka treats an
-    /// empty directory like a missing one.
-    pub(super) fn prepare(&self, quarantine: Option<&Path>, owner: NewOwner) -> Result<(), DiskError> {
-        if self.log.stamps.is_empty() {
+    /// Creates the directory if it is lost, or else backs up all of it in the plan's `quarantine` folder. Creating it
+    /// is safe before the guard exists, because Kafka treats an empty directory like a missing one.
+    pub(super) fn create_or_back_up_dir(&self, quarantine: Option<&Path>, owner: NewOwner) -> Result<(), DiskError> {
+        let had_no_files = self.log.stamps.is_empty();
+        if had_no_files {
             if self.dir.is_symlink() {
                 return Ok(());
             }
-            let owner = owner.of_new_dir(self.log_dir)?;
+            let owner = owner.for_new_dir(self.log_dir)?;
             self.storage.create_dir(&self.dir)?;
             self.storage.set_owner(&self.dir, &owner)?;
             return self.storage.sync_dir(self.log_dir);
         }
         match quarantine {
-            Some(root) if !self.is_undo => self.keep_whole(root),
+            Some(root) if !self.is_undo => self.back_up_whole(root),
             _ => Ok(()),
         }
     }
 
-    /// Keeps the files under their own names, with `meta.properties` beside them, as `metadata repair --from` reads them.
-    fn keep_whole(&self, root: &Path) -> Result<(), DiskError> {
-        let kept = root.join(METADATA_LOG_DIR);
+    /// Backs up the files under their own names, with `meta.properties` beside them, for `metadata repair --from`.
+    fn back_up_whole(&self, root: &Path) -> Result<(), DiskError> {
+        let backup = root.join(METADATA_LOG_DIR);
         // The name appears only when the copy is complete, and no step runs before that.
-        if self.storage.stat(&kept).is_ok() {
+        if self.storage.stat(&backup).is_ok() {
             return Ok(());
         }
-        let unfinished = with_suffix(&kept, TEMP_SUFFIX);
+        let unfinished = with_suffix(&backup, TEMP_SUFFIX);
         self.storage.create_dir(&unfinished)?;
         for entry in self.storage.list(&unfinished)? {
             self.storage.remove(&unfinished.join(entry.name))?;
@@ -85,13 +86,14 @@ impl<'a> MetadataLog<'a> {
         let removals = self.log.steps.iter().filter(|step| matches!(step.action, StepAction::Remove { .. }));
         let removed: BTreeSet<&str> = removals.map(|step| step.file.as_str()).collect();
         for entry in self.storage.list(&self.dir)? {
-            if entry.stat.kind != DiskEntryKind::File || is_own_file(&entry.name) {
+            if entry.stat.kind != DiskEntryKind::File || is_krescue_file(&entry.name) {
                 continue;
             }
             let from = self.dir.join(&entry.name);
             let to = unfinished.join(&entry.name);
             // Kafka writes to the files that stay, so only the others can share an inode with their backup.
-            if !removed.contains(entry.name.as_str()) || from.is_symlink() || self.storage.link(&from, &to).is_err() {
+            let may_link = removed.contains(entry.name.as_str()) && !from.is_symlink();
+            if !may_link || self.storage.link(&from, &to).is_err() {
                 self.copy(&from, &to)?;
             }
         }
@@ -102,7 +104,7 @@ impl<'a> MetadataLog<'a> {
         self.storage.sync_dir(&unfinished)?;
         self.storage.sync_file(&root.join(META_PROPERTIES))?;
         self.storage.sync_dir(root)?;
-        self.storage.rename(&unfinished, &kept)
+        self.storage.rename(&unfinished, &backup)
     }
 
     fn copy(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
@@ -111,21 +113,21 @@ impl<'a> MetadataLog<'a> {
     }
 
     /// Durably writes the guard file. Its first line is the hash of the plan.
-    pub(super) fn guard(&self, hash: &str, owner: NewOwner) -> Result<(), DiskError> {
+    pub(super) fn write_guard_file(&self, hash: &str, owner: NewOwner) -> Result<(), DiskError> {
         let path = self.dir.join(GUARD_FILE);
         let text = format!(
             "{hash}\nkrescue is changing this directory. Do not remove this file: it keeps Kafka from starting on \
              incomplete metadata. Run {}.\n",
             CommandLine::metadata_check()
         );
-        let owner = owner.of_file(self.log_dir, &path)?;
+        let owner = owner.for_file(self.log_dir, &path)?;
         self.storage.write_file(&path, text.as_bytes(), &owner)?;
         self.storage.sync_file(&path)?;
         self.storage.sync_dir(&self.dir)
     }
 
     /// Durably removes the guard file. An undo also removes the directory if the plan had created it.
-    pub(super) fn release(&self) -> Result<(), DiskError> {
+    pub(super) fn remove_guard_file(&self) -> Result<(), DiskError> {
         self.storage.remove(&self.dir.join(GUARD_FILE))?;
         self.storage.sync_dir(&self.dir)?;
         if self.is_undo && !self.dir.is_symlink() && self.storage.list(&self.dir)?.is_empty() {

@@ -1,10 +1,10 @@
-//! Applies the steps of one partition.
+//! Applies the *steps* (file operations) that a plan has for one partition.
 //!
 //! [`PartitionApply::prepare`] backs up the data that will be deleted, records the backups in the journal, and writes
-//! new files under temporary names, which Kafka ignores. Once that is durable, [`PartitionApply::execute`] runs the
-//! steps in plan order, stage by stage. A stage is the steps between two syncs. Each step is one system call, so a kill
-//! leaves a prefix of the steps. The steps of one stage may become durable in any order. The caller syncs between
-//! stages, so that a power failure is no worse than a kill.
+//! new files under temporary names, which Kafka ignores. Once that is durable, [`PartitionApply::run_next_stage`]
+//! runs the steps in plan order. A stage is the steps between two syncs. Each step is one system call, so a kill leaves
+//! a prefix of the steps. The steps of one stage may become durable in any order. The caller syncs between stages, so
+//! that a power failure is no worse than a kill.
 //!
 //! A corrupt batch is read from the disk once more before its segment is truncated there. Otherwise one bad read caused
 //! by a disk, a cable or memory would permanently delete valid batches.
@@ -12,31 +12,34 @@
 //! The small new files of many partitions wait in one partition's directory, a [`StagingDir`], until they are renamed.
 //! A file system places a file near its directory. One file in each of 2,000 directories costs a sync 2,700 writes; the
 //! same files in 32 directories cost 150. krescue cannot use a directory of its own, because Kafka refuses to start
-//! with an unknown directory in a log dir. After a kill, the next plan for the host partition removes the staged files.
+//! with an unknown directory in a log dir. After a kill, the next plan for that partition removes the staged files.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::failure::ApplyFailure;
-use super::relocation::{begin_copy, copy_out, rename_dir};
+use super::relocation::{copy_to_temp, prepare_copy_dir, rename_moved_dir};
 use super::repair::entry_path;
 use super::resume::{AppliedSteps, StepMatcher};
-use super::salvage::copy_part;
-use super::stamps::{StampError, check_partition};
-use crate::disk::{CopyRange, DiskAction, DiskError, Inheritance, NewOwner, Ownership, ReadAt, Storage, if_exists};
-use crate::engine::audit::{PartitionAudit, action_lengths};
+use super::salvage::write_segment_part;
+use super::stamps::{StampError, check_partition_stamps};
+use super::{ApplyFailure, stop_if_requested};
+use crate::disk::{
+    CopyRange, DiskAction, DiskError, InheritedAttributes, NewOwner, Ownership, ReadAt, Storage, if_exists,
+};
+use crate::engine::audit::{PartitionAudit, action_name_and_lengths};
 use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::quarantine::{
     QuarantineDir, RangeBackup, RemovedRange, restore_to_temp, verify_backup, with_suffix,
 };
 use crate::engine::job::context::JobContext;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::engine::read::file_metadata::{list_log, ownership, stamp, stamps_of};
+use crate::engine::read::file_metadata::{decode_owner, file_stamp, list_partition_dir, stamps_of};
 use crate::engine::store::plan_store::StoredPlan;
-use crate::engine::store::scans::Trims;
+use crate::engine::store::scans::SegmentTrims;
 use crate::engine::{JobEvent, LogState};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
@@ -61,25 +64,23 @@ pub(in crate::engine) struct ApplyShared<'a> {
     pub(in crate::engine) context: &'a JobContext,
     pub(in crate::engine) quarantine: QuarantineDir<'a>,
     pub(in crate::engine) journal: &'a Journal,
-    pub(in crate::engine) trims: Trims,
+    /// Records each truncation, so that the saved scan of the segment can follow it.
+    pub(in crate::engine) trims: SegmentTrims,
     pub(in crate::engine) owner: NewOwner,
 }
 
 impl ApplyShared<'_> {
-    /// Reports the new state of a partition in the log dir with this index.
-    pub(super) fn emit_state(&self, dir_index: usize, log: &PartitionPlan, state: LogState) {
-        let (Some(dir), Some(counters)) = (self.stored.plan.log_dirs.get(dir_index), self.context.dir(dir_index))
-        else {
-            return;
-        };
+    pub(super) fn emit_partition_state(&self, dir_index: usize, log: &PartitionPlan, state: LogState) {
+        let Some(dir) = self.stored.plan.log_dirs.get(dir_index) else { return };
+        let Some(counters) = self.context.dir_counters(dir_index) else { return };
+        // `Left` means that the apply leaves the partition unchanged.
         if matches!(state, LogState::Done | LogState::Left) {
-            counters.logs_done.fetch_add(1, Ordering::Relaxed);
+            counters.partitions_done.fetch_add(1, Ordering::Relaxed);
         }
         let verdict = Some(log.verdict.clone());
         self.context.emit(JobEvent::Log { log_dir: dir.path.clone(), dir_name: log.dir_name.clone(), state, verdict });
     }
 
-    /// Counts and reports an applied step.
     pub(super) fn emit_step(&self, log_dir: &Path, log: &PartitionPlan, step: &Step) {
         self.context.count_step();
         self.context.emit(JobEvent::Step {
@@ -96,20 +97,17 @@ pub(in crate::engine) struct PartitionApply<'a> {
     pub(super) plan: &'a PartitionPlan,
     pub(super) dir: PathBuf,
     staging: Option<StagingDir>,
-    /// The steps that an interrupted run already applied.
-    done: AppliedSteps,
+    already_applied: AppliedSteps,
     /// The backups, by step index.
     pub(super) backups: BTreeMap<usize, RangeBackup>,
     /// Temporary files that have not been renamed yet.
     temp_files: BTreeSet<PathBuf>,
     /// The pending steps with their indexes, grouped by stage. The next stage is last.
     pub(super) stages: Vec<Vec<(usize, &'a Step)>>,
-    /// The applied steps, for the audit log.
-    audit_record: PartitionAudit<'a>,
+    pub(super) audit_record: PartitionAudit<'a>,
 }
 
 impl<'a> PartitionApply<'a> {
-    /// Creates the apply for one partition of `log_dir`, skipping the steps in `done`.
     pub(super) fn new(
         log_dir: &'a Path,
         plan: &'a PartitionPlan,
@@ -122,18 +120,17 @@ impl<'a> PartitionApply<'a> {
         }
         let numbered: Vec<(usize, &Step)> = plan.steps.iter().enumerate().collect();
         let stages = numbered.chunk_by(|_, (_, next)| !next.after_sync);
-        let left = |stage: &[(usize, &'a Step)]| {
-            let left = stage.iter().copied();
-            left.filter(|(number, _)| !done.has(*number)).collect::<Vec<_>>()
+        let pending_in = |stage: &[(usize, &'a Step)]| {
+            stage.iter().copied().filter(|(number, _)| !done.contains(*number)).collect::<Vec<_>>()
         };
-        let mut stages: Vec<_> = stages.map(left).filter(|left| !left.is_empty()).collect();
+        let mut stages: Vec<_> = stages.map(pending_in).filter(|stage| !stage.is_empty()).collect();
         stages.reverse();
         Self {
             log_dir,
             plan,
             dir,
             staging,
-            done,
+            already_applied: done,
             backups: BTreeMap::new(),
             temp_files: BTreeSet::new(),
             stages,
@@ -142,72 +139,66 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Returns how many steps were pending when this run started.
-    pub(in crate::engine) fn steps_left(&self) -> u64 {
-        self.plan.steps.len().saturating_sub(self.done.count()) as u64
+    pub(in crate::engine) fn pending_step_count(&self) -> u64 {
+        self.plan.steps.len().saturating_sub(self.already_applied.count()) as u64
     }
 
     pub(in crate::engine) fn is_done(&self) -> bool {
         self.stages.is_empty()
     }
 
-    pub(in crate::engine) fn audit_record(&self) -> &PartitionAudit<'a> {
-        &self.audit_record
-    }
-
     /// Backs up the data that will be deleted and writes the temporary files. Kafka's files do not change.
     pub(in crate::engine) fn prepare(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         // A cleanup backs up each stage just before it runs.
-        if writes_late(self.plan) {
+        if frees_before_writing(self.plan) {
             return Ok(());
         }
         self.recreate_dir(shared.storage, shared.owner)?;
-        self.staging.take_if(|staging| !staging.suits(&self.dir));
-        let copies = self.done.pending(&self.plan.steps).find_map(|step| match &step.action {
+        self.staging.take_if(|staging| !staging.inherits_like(&self.dir));
+        let move_target = self.already_applied.pending(&self.plan.steps).find_map(|step| match &step.action {
             StepAction::CopyOut { to, .. } => Some(to),
             _ => None,
         });
-        if let Some(copy) = copies {
-            begin_copy(shared.storage, &self.dir, copy, &self.plan.steps)?;
+        if let Some(target) = move_target {
+            prepare_copy_dir(shared.storage, &self.dir, target, &self.plan.steps)?;
         }
         // A file that an earlier step renames still has its old name at this point.
         let mut old_names: HashMap<&str, &str> = HashMap::new();
-        let mut made: BTreeSet<&str> = BTreeSet::new();
-        for (number, step) in self.plan.steps.iter().enumerate().skip(self.done.prefix_len) {
-            if self.done.has(number) {
-                made.insert(&step.file);
+        // The files that the steps so far create, which are not the ones that planning has scanned.
+        let mut created: BTreeSet<&str> = BTreeSet::new();
+        for (number, step) in self.plan.steps.iter().enumerate().skip(self.already_applied.prefix_len) {
+            if self.already_applied.contains(number) {
+                created.insert(&step.file);
                 continue;
             }
-            if shared.context.is_cancelled() {
-                return Err(ApplyFailure::Stopped);
-            }
+            stop_if_requested(shared.context)?;
             let name = old_names.get(step.file.as_str()).copied().unwrap_or(&step.file);
             match &step.action {
-                StepAction::Remove { len } => self.back_up(shared, number, name, 0, *len)?,
+                StepAction::Remove { len } => self.back_up(shared, number, name, 0..*len)?,
                 StepAction::SetLen { from, to } => {
-                    // A file that this plan creates was already read during planning.
-                    if !made.contains(step.file.as_str()) {
+                    if !created.contains(step.file.as_str()) {
                         let path = self.dir.join(name);
                         recheck_corruption(shared.storage, self.plan, &step.file, &path, *to)?;
                     }
-                    self.back_up(shared, number, name, *to, *from)?;
+                    self.back_up(shared, number, name, *to..*from)?;
                 }
                 StepAction::Write { replaces, .. }
                 | StepAction::CopyPart { replaces, .. }
                 | StepAction::Allocate { replaces, .. } => {
                     if let Some(len) = replaces {
-                        self.back_up(shared, number, name, 0, *len)?;
+                        self.back_up(shared, number, name, 0..*len)?;
                     }
-                    made.insert(step.file.as_str());
+                    created.insert(step.file.as_str());
                     let temp = self.temp_path(step);
-                    self.write(shared, step, &temp)?;
+                    self.write_temp(shared, step, &temp)?;
                     if let StepAction::CopyPart { source, start, len, .. } = &step.action {
                         let source = old_names.get(source.as_str()).copied().unwrap_or(source);
-                        copy_part(shared, self.plan, source, &self.dir.join(source), &temp, *start, *len)?;
+                        write_segment_part(shared, self.plan, source, &self.dir.join(source), &temp, *start, *len)?;
                     }
                 }
                 StepAction::Rename { to } => {
-                    if made.contains(step.file.as_str()) {
-                        made.insert(to);
+                    if created.contains(step.file.as_str()) {
+                        created.insert(to);
                     }
                     old_names.insert(to, name);
                 }
@@ -219,7 +210,7 @@ impl<'a> PartitionApply<'a> {
                 StepAction::Append { kept, .. } => verify_backup(shared.storage, kept)?,
                 StepAction::CopyOut { to, .. } => {
                     let source = self.dir.join(name);
-                    copy_out(shared, self.log_dir, &source, &to.join(name))?;
+                    copy_to_temp(shared, self.log_dir, &source, &to.join(name))?;
                 }
                 StepAction::RemoveDir | StepAction::SetOwner { .. } | StepAction::MoveDir { .. } => {}
             }
@@ -227,12 +218,12 @@ impl<'a> PartitionApply<'a> {
         self.record_backups(shared)
     }
 
-    /// Recreates a partition directory that the plan being undone removed.
+    /// In an undo (`TakeBack`), recreates the partition directory if the undone plan removed it.
     fn recreate_dir(&self, storage: &dyn Storage, owner: NewOwner) -> Result<(), DiskError> {
         if self.plan.verdict != Verdict::TakeBack || if_exists(storage.stat(&self.dir))?.is_some() {
             return Ok(());
         }
-        let owner = owner.of_new_dir(self.log_dir)?;
+        let owner = owner.for_new_dir(self.log_dir)?;
         storage.create_dir(&self.dir)?;
         storage.set_owner(&self.dir, &owner)?;
         storage.sync_dir(self.log_dir)
@@ -245,7 +236,7 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Writes the temporary file of a step. For `CopyPart` it stays empty and the caller fills it.
-    fn write(&mut self, shared: &ApplyShared<'_>, step: &Step, temp: &Path) -> Result<(), ApplyFailure> {
+    fn write_temp(&mut self, shared: &ApplyShared<'_>, step: &Step, temp: &Path) -> Result<(), ApplyFailure> {
         let bytes = match &step.action {
             StepAction::Write { content, .. } => shared.stored.content(content)?,
             StepAction::CopyPart { .. } | StepAction::Allocate { .. } => Arc::default(),
@@ -266,37 +257,35 @@ impl<'a> PartitionApply<'a> {
         if let Ok(owner) = Ownership::of(path) {
             return Ok(owner);
         }
-        let mut owner = shared.owner.of_file(self.log_dir, path)?;
-        let log = self.plan.stamps.iter().find(|stamp| PartitionFile::parse(&stamp.name).is_log());
-        if let Some(log) = log.and_then(|log| shared.storage.stat(&path.with_file_name(&log.name)).ok()) {
-            owner.mode = log.mode & 0o777;
+        let mut owner = shared.owner.for_file(self.log_dir, path)?;
+        let segment = self.plan.stamps.iter().find(|stamp| PartitionFile::parse(&stamp.name).is_log());
+        if let Some(stat) = segment.and_then(|segment| shared.storage.stat(&path.with_file_name(&segment.name)).ok()) {
+            owner.mode = stat.mode & 0o777;
         }
         Ok(owner)
     }
 
     /// Runs the steps of the next stage. Before the first step, it checks that the partition is unchanged.
-    pub(in crate::engine) fn execute(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
+    pub(in crate::engine) fn run_next_stage(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
-        if self.audit_record.is_empty() {
-            self.check(storage).map_err(|error| match error {
-                StampError::Disk(error) => error.file_error().into(),
+        let is_first_stage = self.audit_record.is_empty();
+        if is_first_stage {
+            self.check_unchanged(storage).map_err(|error| match error {
+                StampError::Disk(error) => error.to_file_error().into(),
                 other => ApplyFailure::Failed(other.to_string()),
             })?;
         }
         for (number, step) in self.stages.last().cloned().unwrap_or_default() {
-            if shared.context.is_cancelled() {
-                return Err(ApplyFailure::Stopped);
-            }
-            if writes_late(self.plan) && matches!(step.action, StepAction::Write { .. }) {
-                self.write(shared, step, &self.temp_path(step))?;
+            stop_if_requested(shared.context)?;
+            if frees_before_writing(self.plan) && matches!(step.action, StepAction::Write { .. }) {
+                self.write_temp(shared, step, &self.temp_path(step))?;
                 storage.sync_file(&self.temp_path(step))?;
             }
-            self.step(shared, step)?;
-            let (action, before, after) = action_lengths(&step.action);
-            let kept = self.backups.remove(&number);
+            self.apply_step(shared, step)?;
+            let (action, before, after) = action_name_and_lengths(&step.action);
             tracing::debug!(target: "engine", number, action, file = ?step.file, before, after, "Applied a step");
-            let (sha256, backup) = kept.map_or_default(|kept| (kept.sha256, kept.path));
-            self.audit_record.add(step, sha256, backup);
+            let (sha256, backup) = self.backups.remove(&number).map_or_default(|kept| (kept.sha256, kept.path));
+            self.audit_record.add_step(step, sha256, backup);
             shared.emit_step(self.log_dir, self.plan, step);
         }
         self.stages.pop();
@@ -307,17 +296,17 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Checks that the partition has not changed since the checks before the apply.
-    fn check(&self, storage: &dyn Storage) -> Result<(), StampError> {
-        if self.done.is_none() {
-            return check_partition(storage, &self.dir, &self.plan.stamps);
+    fn check_unchanged(&self, storage: &dyn Storage) -> Result<(), StampError> {
+        if self.already_applied.is_empty() {
+            return check_partition_stamps(storage, &self.dir, &self.plan.stamps);
         }
-        match StepMatcher::resuming(storage, self.log_dir, self.plan).done()? {
-            done if done == self.done => Ok(()),
-            _ => Err(StampError::Changed(format!("{} changed since it was checked", self.dir.display()))),
+        if StepMatcher::for_resume(storage, self.log_dir, self.plan).find_applied()? == self.already_applied {
+            return Ok(());
         }
+        Err(StampError::NoMatchingState(format!("{} changed since it was checked", self.dir.display())))
     }
 
-    /// Records the partition's final file stamps in the journal, if an undo is possible.
+    /// Records the stamps (name, inode, length, time) of the partition's files in the journal, if an undo is possible.
     fn record_final_stamps(&self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         if shared.quarantine.root.is_none() {
             return Ok(());
@@ -325,12 +314,12 @@ impl<'a> PartitionApply<'a> {
         Ok(shared.journal.write(&JournalLine::LogLeft {
             dir: self.log_dir.to_owned(),
             partition: self.plan.dir_name.clone(),
-            stamps: stamps_of(&list_log(shared.storage, &self.dir)?),
+            stamps: stamps_of(&list_partition_dir(shared.storage, &self.dir)?),
         })?)
     }
 
     /// Applies one step. Its backup and its temporary file must already exist.
-    fn step(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), ApplyFailure> {
+    fn apply_step(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
         let path = self.dir.join(&step.file);
         match &step.action {
@@ -367,11 +356,11 @@ impl<'a> PartitionApply<'a> {
                 }
             }
             StepAction::MoveDir { from, to } => {
-                rename_dir(storage, self.plan, from, to)?;
+                rename_moved_dir(storage, self.plan, from, to)?;
                 self.dir = dir_after_step(std::mem::take(&mut self.dir), step);
             }
             StepAction::SetOwner { to, .. } => {
-                storage.set_owner(&entry_path(&self.dir, &step.file), &ownership(to))?;
+                storage.set_owner(&entry_path(&self.dir, &step.file), &decode_owner(to))?;
             }
         }
         Ok(())
@@ -389,7 +378,7 @@ impl<'a> PartitionApply<'a> {
                 tracing::debug!(target: "engine", ?path, "Cannot rename the staged file. Writing it again in place");
                 let local_temp = with_suffix(&path, TEMP_SUFFIX);
                 storage.remove(&temp)?;
-                self.write(shared, step, &local_temp)?;
+                self.write_temp(shared, step, &local_temp)?;
                 storage.sync_file(&local_temp)?;
                 storage.rename(&local_temp, &path)?;
                 self.temp_files.remove(&local_temp);
@@ -401,7 +390,7 @@ impl<'a> PartitionApply<'a> {
     }
 
     /// Removes the temporary files after an apply that ended early.
-    pub(in crate::engine) fn clean_up(&mut self, storage: &dyn Storage) {
+    pub(in crate::engine) fn remove_temp_files(&mut self, storage: &dyn Storage) {
         for temp in std::mem::take(&mut self.temp_files) {
             // If this fails, a later plan removes the file.
             let _ = storage.remove(&temp);
@@ -410,22 +399,22 @@ impl<'a> PartitionApply<'a> {
 
     /// Backs up the files that the next stage of a cleanup deletes or replaces.
     pub(super) fn back_up_stage(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
-        if !writes_late(self.plan) {
+        if !frees_before_writing(self.plan) {
             return Ok(());
         }
         for (number, step) in self.stages.last().cloned().unwrap_or_default() {
-            if shared.context.is_cancelled() {
-                return Err(ApplyFailure::Stopped);
-            }
-            let (from, until) = match step.action {
-                StepAction::Remove { len } | StepAction::Write { replaces: Some(len), .. } => (0, len),
-                StepAction::SetLen { from, to } => (to, from),
+            stop_if_requested(shared.context)?;
+            let removed = match step.action {
+                StepAction::Remove { len } | StepAction::Write { replaces: Some(len), .. } => 0..len,
+                StepAction::SetLen { from, to } => to..from,
                 _ => continue,
             };
-            self.back_up(shared, number, &step.file, from, until)?;
-            // No lock keeps other programs from these files, and the copies take time.
+            self.back_up(shared, number, &step.file, removed)?;
+            // No lock protects a directory outside the partitions (`is_outside`), and the copies take time.
             let path = self.dir.join(&step.file);
-            if self.plan.is_outside() && !self.plan.stamps.contains(&stamp(&step.file, &shared.storage.stat(&path)?)) {
+            if self.plan.is_outside()
+                && !self.plan.stamps.contains(&file_stamp(&step.file, &shared.storage.stat(&path)?))
+            {
                 return Err(ApplyFailure::Failed(format!("{} changed since it was checked", path.display())));
             }
         }
@@ -435,7 +424,7 @@ impl<'a> PartitionApply<'a> {
     /// Writes the backups of the pending steps to the journal.
     fn record_backups(&self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let kept: Vec<(usize, SavedFile)> =
-            self.backups.iter().filter_map(|(number, kept)| Some((*number, kept.file.clone()?))).collect();
+            self.backups.iter().filter_map(|(number, kept)| Some((*number, kept.saved_file.clone()?))).collect();
         if !kept.is_empty() {
             shared.journal.write(&JournalLine::Log {
                 dir: self.log_dir.to_owned(),
@@ -446,41 +435,38 @@ impl<'a> PartitionApply<'a> {
         Ok(())
     }
 
-    /// Backs up the byte range that a step removes. Without a quarantine, regenerable bytes are skipped and others only
-    /// hashed.
+    /// Backs up the bytes that the step with index `number` removes from the file `name`. Without a quarantine (the
+    /// directory for backups), bytes that Kafka can rebuild are skipped, and others are only hashed.
     fn back_up(
         &mut self,
         shared: &ApplyShared<'_>,
         number: usize,
         name: &str,
-        from: u64,
-        until: u64,
+        removed: Range<u64>,
     ) -> Result<(), ApplyFailure> {
-        let Some(step) = self.plan.steps.get(number) else {
-            return Ok(());
-        };
+        let Some(step) = self.plan.steps.get(number) else { return Ok(()) };
         let quarantine = shared.quarantine;
+        let needs_backup_or_hash = quarantine.root.is_some() || step.quarantine == Quarantine::Keep;
         // An undo needs no backup: applying the original plan again reverses it.
-        let wanted = quarantine.root.is_some() || step.quarantine == Quarantine::Keep;
-        let ours = shared.stored.plan.undoes.is_some() || name.ends_with(TEMP_SUFFIX);
-        if !wanted || ours {
+        let is_undo = shared.stored.plan.undoes.is_some();
+        if !needs_backup_or_hash || is_undo || name.ends_with(TEMP_SUFFIX) {
             return Ok(());
         }
         let path = self.dir.join(name);
         let stat = shared.storage.stat(&path)?;
-        let stamp = stamp(name, &stat);
-        let cut = RemovedRange {
+        let stamp = file_stamp(name, &stat);
+        let range = RemovedRange {
             path: &path,
             stamp: &stamp,
-            from,
-            until,
-            in_place: matches!(step.action, StepAction::SetLen { .. }),
+            from: removed.start,
+            until: removed.end,
+            is_modified_in_place: matches!(step.action, StepAction::SetLen { .. }),
             quarantine: step.quarantine,
         };
-        // A cleanup is meant to free the file's space.
+        // A cleanup must free the space, so it may not keep a file with bad sectors in the log dir as its backup.
         let backup = match self.plan.verdict {
-            Verdict::Delete(_) => quarantine.back_up(cut)?,
-            _ => quarantine.back_up_or_keep(cut, self.log_dir)?,
+            Verdict::Delete(_) => quarantine.back_up(range)?,
+            _ => quarantine.back_up_or_keep_original(range, self.log_dir)?,
         };
         self.backups.insert(number, backup);
         Ok(())
@@ -489,11 +475,10 @@ impl<'a> PartitionApply<'a> {
 
 /// Checks whether new files are written just before their step. A cleanup must free space first, as the volume may be
 /// full.
-pub(in crate::engine) fn writes_late(plan: &PartitionPlan) -> bool {
+pub(in crate::engine) fn frees_before_writing(plan: &PartitionPlan) -> bool {
     matches!(plan.verdict, Verdict::Delete(_))
 }
 
-/// Returns the path of the partition directory after `step`.
 fn dir_after_step(dir: PathBuf, step: &Step) -> PathBuf {
     match &step.action {
         StepAction::MoveDir { from, to } if *from == dir => to.clone(),
@@ -510,36 +495,24 @@ fn recheck_corruption(
     path: &Path,
     position: u64,
 ) -> Result<(), FileError> {
-    let is_of_cut = |finding: &Finding| {
-        finding.file.as_deref() == Some(name)
-            && finding.position.is_some_and(|at| at.0 == position)
-            && is_corruption(finding)
+    use FindingCode::{CrcMismatch, LengthPastEnd, LengthTooSmall, TornTail, ZeroTail};
+    let is_corruption_here = |finding: &Finding| {
+        let is_here = finding.file.as_deref() == Some(name) && finding.position.is_some_and(|at| at.0 == position);
+        is_here && matches!(finding.code, CrcMismatch | TornTail | ZeroTail | LengthTooSmall | LengthPastEnd)
     };
-    if !plan.findings.iter().any(is_of_cut) {
+    if !plan.findings.iter().any(is_corruption_here) {
         return Ok(());
     }
-    let read = |source| DiskError::new(DiskAction::Read, path, source).at(position);
-    let is_good = storage.open(path).and_then(|log| valid_batch_at(log.as_ref(), position).map_err(read));
-    if is_good.map_err(|error| error.file_error())? {
+    let read_error = |source| DiskError::new(DiskAction::Read, path, source).at(position);
+    let is_valid = storage.open(path).and_then(|log| valid_batch_at(log.as_ref(), position).map_err(read_error));
+    if is_valid.map_err(|error| error.to_file_error())? {
         return Err(FileError::other(format!(
-            "{}: the batch at byte {position} was corrupt when the plan was made but is valid \
-             now. The disk, cable or memory may be faulty: check the kernel log, then create a \
-             new plan",
+            "{}: the batch at byte {position} was corrupt when the plan was made but is valid now. The disk, cable or \
+             memory may be faulty: check the kernel log, then create a new plan",
             path.display(),
         )));
     }
     Ok(())
-}
-
-fn is_corruption(finding: &Finding) -> bool {
-    matches!(
-        finding.code,
-        FindingCode::CrcMismatch
-            | FindingCode::TornTail
-            | FindingCode::ZeroTail
-            | FindingCode::LengthTooSmall
-            | FindingCode::LengthPastEnd
-    )
 }
 
 /// Checks whether a complete batch with a valid checksum starts at `position`. A batch can have up to 2 GiB, so it is
@@ -562,8 +535,8 @@ fn valid_batch_at(log: &dyn ReadAt, position: u64) -> std::io::Result<bool> {
         return Ok(false);
     }
     log.drop_cached(position, frame.size);
-    let mut stored = [0; 4];
-    log.fill(&mut stored, position + crc_offset as u64)?;
+    let mut stored_crc = [0; 4];
+    log.fill(&mut stored_crc, position + crc_offset as u64)?;
     let mut window = vec![0; RECHECK_WINDOW];
     let mut at = checked_from as u64;
     let mut crc = 0;
@@ -576,22 +549,22 @@ fn valid_batch_at(log: &dyn ReadAt, position: u64) -> std::io::Result<bool> {
         crc = if frame.is_legacy() { crc32_append(crc, window) } else { crc32c_append(crc, window) };
         at += len as u64;
     }
-    Ok(at == frame.size && u32::from_be_bytes(stored) == crc)
+    Ok(at == frame.size && u32::from_be_bytes(stored_crc) == crc)
 }
 
-/// One partition's share of another partition's directory.
+/// The directory of another partition, the *host*, in which a partition's small new files wait.
 #[derive(Debug)]
 pub(super) struct StagingDir {
     dir: PathBuf,
-    inheritance: Inheritance,
+    inheritance: InheritedAttributes,
     /// Distinguishes this partition's file names from those of the others.
     number: usize,
 }
 
 impl StagingDir {
     /// Checks whether a file created here inherits the same attributes as one created in `dir`.
-    fn suits(&self, dir: &Path) -> bool {
-        Inheritance::of(dir).is_ok_and(|own| own == self.inheritance)
+    fn inherits_like(&self, dir: &Path) -> bool {
+        InheritedAttributes::of(dir).is_ok_and(|own| own == self.inheritance)
     }
 
     /// Returns the staging path for a step's file; `None` if it is written in its own partition directory.
@@ -612,11 +585,9 @@ pub(super) fn assign_staging_dirs(dir: &LogDirPlan) -> Vec<(&PartitionPlan, Opti
         group.order_by_key(|log| &log.dir_name);
         // The last partition is the host: its directory is listed again before its steps, after the others' files have
         // left.
-        let Some((host, guests)) = group.split_last() else {
-            continue;
-        };
+        let Some((host, guests)) = group.split_last() else { continue };
         let dir = dir.path.join(&host.dir_name);
-        let inheritance = Inheritance::of(&dir).ok();
+        let inheritance = InheritedAttributes::of(&dir).ok();
         for (number, guest) in guests.iter().enumerate() {
             let staging = inheritance.clone().map(|inheritance| StagingDir { dir: dir.clone(), inheritance, number });
             logs.push((guest, staging));

@@ -9,12 +9,12 @@ use super::checks::check_set_owner;
 use super::resume::has_owner;
 use crate::disk::{BrokerUser, DiskError, Storage, if_exists};
 use crate::engine::EngineError;
-use crate::engine::read::file_metadata::ownership;
+use crate::engine::read::file_metadata::decode_owner;
 use crate::plan::{DirRepair, LogDirPlan, PlanKind, RecoveryPlan, StepAction};
 
 /// Joins `name` to `dir`. For `.` it returns `dir` without a trailing component, so that a symbolic link is still
 /// detected.
-pub(in crate::engine) fn entry_path(dir: &Path, name: &str) -> PathBuf {
+pub(super) fn entry_path(dir: &Path, name: &str) -> PathBuf {
     if name == "." { dir.to_owned() } else { dir.join(name) }
 }
 
@@ -23,35 +23,31 @@ pub(super) fn corrected_owner(plan: &RecoveryPlan) -> Option<BrokerUser> {
     if plan.act != PlanKind::Mend || plan.undoes.is_some() {
         return None;
     }
-    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.mends).filter_map(|repair| match repair {
-        DirRepair::SetOwner { to, .. } => Some((to.uid, to.gid)),
+    let from_repairs = plan.log_dirs.iter().flat_map(|dir| &dir.mends).filter_map(|repair| match repair {
+        DirRepair::SetOwner { to, .. } => Some(to),
         _ => None,
     });
-    let of_logs = plan.partitions().flat_map(|log| &log.steps).filter_map(|step| match &step.action {
-        StepAction::SetOwner { to, .. } => Some((to.uid, to.gid)),
+    let from_steps = plan.partitions().flat_map(|log| &log.steps).filter_map(|step| match &step.action {
+        StepAction::SetOwner { to, .. } => Some(&**to),
         _ => None,
     });
-    of_dirs.chain(of_logs).next().map(|(uid, gid)| BrokerUser { uid, gid: Some(gid) })
+    from_repairs.chain(from_steps).next().map(|owner| BrokerUser { uid: owner.uid, gid: Some(owner.gid) })
 }
 
 /// Durably applies one repair. It is safe to repeat.
-pub(in crate::engine) fn apply_repair(
-    storage: &dyn Storage,
-    log_dir: &Path,
-    repair: &DirRepair,
-) -> Result<(), EngineError> {
+pub(super) fn apply_repair(storage: &dyn Storage, log_dir: &Path, repair: &DirRepair) -> Result<(), EngineError> {
     let path = entry_path(log_dir, repair.name());
     match repair {
         // Files are written together with the checkpoints, where their old content is backed up.
         DirRepair::Write { .. } => return Ok(()),
         DirRepair::SetOwner { to, .. } => {
-            storage.set_owner(&path, &ownership(to))?;
+            storage.set_owner(&path, &decode_owner(to))?;
             storage.sync_file(&path)?;
         }
         DirRepair::RemoveDir { .. } => _ = if_exists(storage.remove_dir(&path))?,
         DirRepair::CreateDir { owner, .. } => {
             storage.create_dir(&path)?;
-            storage.set_owner(&path, &ownership(owner))?;
+            storage.set_owner(&path, &decode_owner(owner))?;
         }
         // An interrupted run renamed it, and may have given the old name to another directory.
         DirRepair::RenameDir { to, .. } if storage.stat(&log_dir.join(to)).is_ok() => {}
@@ -66,24 +62,24 @@ pub(in crate::engine) fn applied_repairs<'a>(
     storage: &'a dyn Storage,
     dir: &'a LogDirPlan,
 ) -> impl Iterator<Item = &'a DirRepair> {
-    dir.mends.iter().filter(|repair| is_done(storage, dir, repair).unwrap_or(false))
+    dir.mends.iter().filter(|repair| is_applied(storage, dir, repair).unwrap_or(false))
 }
 
-fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &DirRepair) -> Result<bool, DiskError> {
+fn is_applied(storage: &dyn Storage, dir: &LogDirPlan, repair: &DirRepair) -> Result<bool, DiskError> {
     let stat_if_exists = |name: &str| if_exists(storage.stat(&entry_path(&dir.path, name)));
-    let now = stat_if_exists(repair.name())?;
+    let stat = stat_if_exists(repair.name())?;
     Ok(match repair {
         DirRepair::Write { .. } => false,
-        DirRepair::SetOwner { to, .. } => now.is_some_and(|now| has_owner(&now, to)),
-        DirRepair::RemoveDir { .. } => now.is_none(),
-        DirRepair::CreateDir { .. } => now.is_some(),
+        DirRepair::SetOwner { to, .. } => stat.is_some_and(|stat| has_owner(&stat, to)),
+        DirRepair::RemoveDir { .. } => stat.is_none(),
+        DirRepair::CreateDir { .. } => stat.is_some(),
         DirRepair::RenameDir { name, to, .. } => {
-            stat_if_exists(to)?.is_some() && (now.is_none() || renames(dir).any(|(_, refilled)| refilled == name))
+            let is_name_reused = renames(dir).any(|(_, new_name)| new_name == name);
+            stat_if_exists(to)?.is_some() && (stat.is_none() || is_name_reused)
         }
     })
 }
 
-/// Returns the repairs of a plan or of an undo.
 pub(super) fn all_repairs(dir: &LogDirPlan) -> impl Iterator<Item = &DirRepair> {
     dir.mends.iter().chain(dir.undo.iter().flat_map(|undo| &undo.mends))
 }
@@ -96,24 +92,23 @@ fn renames(dir: &LogDirPlan) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// Checks whether the plan renames a directory from or to `name`.
-pub(in crate::engine) fn is_new_name(dir: &LogDirPlan, name: &str) -> bool {
+pub(in crate::engine) fn is_renamed_dir(dir: &LogDirPlan, name: &str) -> bool {
     renames(dir).any(|(from, to)| from == name || to == name)
 }
 
 /// Checks that each pending repair is still needed and permitted. The error is a message for the operator.
-pub(in crate::engine) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) -> Result<(), String> {
+pub(super) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) -> Result<(), String> {
     for repair in all_repairs(dir) {
-        if is_done(storage, dir, repair).map_err(|error| error.message())? {
+        if is_applied(storage, dir, repair).map_err(|error| error.message())? {
             continue;
         }
         let path = entry_path(&dir.path, repair.name());
         let changed = |how: &str| Err(format!("{} {how} since the plan was made: create a new plan", path.display()));
-        let now = storage.stat(&path);
+        let stat = storage.stat(&path);
         match repair {
             DirRepair::Write { .. } | DirRepair::CreateDir { .. } => {}
-            DirRepair::SetOwner { from, to, .. } => match now {
-                Ok(now) if has_owner(&now, from) => check_set_owner(&path, to)?,
+            DirRepair::SetOwner { from, to, .. } => match stat {
+                Ok(stat) if has_owner(&stat, from) => check_set_owner(&path, to)?,
                 Ok(_) => return changed("changed owner or mode"),
                 Err(_) => return changed("vanished"),
             },
@@ -123,7 +118,7 @@ pub(in crate::engine) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) 
                 Err(error) => return Err(error.message()),
             },
             DirRepair::RenameDir { to, .. } => {
-                now.map_err(|error| error.message())?;
+                stat.map_err(|error| error.message())?;
                 let target = dir.path.join(to);
                 match storage.stat(&target) {
                     Err(error) if error.is_not_found() => {}

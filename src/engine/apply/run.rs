@@ -6,9 +6,8 @@
 //! 3. Apply the steps, partitions in parallel, with a sync wherever order matters and at the end.
 //! 4. Write the checkpoints and the clean shutdown markers.
 //!
-//! A cleanup alternates between 2 and 3; see [`CleanupPieces`]. Its [`Compactions`] follow its other steps.
-//!
-//! The start and the outcome are recorded in the journal of the apply, and in that of the plan that it undoes.
+//! A cleanup, which frees disk space, alternates between 2 and 3; see [`CleanupPieces`]. Its [`Compactions`] come last.
+//! Phase 4 is the *hand-over* to Kafka. A *stage* is the steps of one partition between two syncs.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -17,21 +16,24 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
-use super::changed_files::ChangedFiles;
+use super::ApplyFailure;
+use super::changed_files::ChangeTracker;
 use super::checks::{LockedPlan, check_and_lock};
 use super::cleanup::CleanupPieces;
 use super::compaction::Compactions;
 use super::dir_files::{
-    back_up_dir_files, begin_log_dir, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
+    back_up_dir_files, clear_marker_epoch, revert_dir_files, verify_dir_backups, write_early_dir_files,
+    write_final_dir_files,
 };
-use super::failure::ApplyFailure;
-use super::metadata_log::MetadataLog;
-use super::partition::{ApplyShared, PARTITIONS_PER_STAGING_DIR, PartitionApply, assign_staging_dirs, writes_late};
+use super::metadata_log::MetadataLogGuard;
+use super::partition::{
+    ApplyShared, PARTITIONS_PER_STAGING_DIR, PartitionApply, assign_staging_dirs, frees_before_writing,
+};
 use super::relocation::copied_bytes;
 use super::repair::corrected_owner;
 use crate::disk::{BrokerUser, DiskError, NewOwner, Storage};
 use crate::engine::audit::Audit;
-use crate::engine::backup::catalog::purge_planned;
+use crate::engine::backup::catalog::purge_planned_backups;
 use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::quarantine::QuarantineDir;
 use crate::engine::diagnostics::{log_apply_end, log_apply_start, short_hash};
@@ -41,17 +43,17 @@ use crate::engine::job::worker_pool::{ReadSize, WorkerTask};
 use crate::engine::planning::dir_plan::needs_kafka_recovery;
 use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::PlanStore;
-use crate::engine::store::scans::{Trims, discard_after_job};
+use crate::engine::store::scans::{SegmentTrims, discard_after_job};
 use crate::engine::store::skipped_store::SkippedStore;
 use crate::engine::{JobEvent, JobOutcome, JobSpec, LogState, Phase, StoredPlan, lock};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan};
 use crate::terms::CommandLine;
 
 /// A background sync starts after this many partitions.
-const LOGS_PER_EARLY_SYNC: usize = 128;
-/// A worker takes adjacent partitions as one batch, because two workers in one staging directory block each other. With
-/// this many batches for each worker, they still finish at about the same time.
-const SHARES_PER_WORKER: usize = 12;
+const PARTITIONS_PER_EARLY_SYNC: usize = 128;
+/// A worker takes adjacent partitions as one batch. They share a *staging directory* for their new files, in which two
+/// workers would block each other. With this many batches each, the workers still finish at about the same time.
+const BATCHES_PER_WORKER: usize = 12;
 
 /// Applies a stored plan in the current process.
 ///
@@ -65,49 +67,49 @@ pub fn apply_here(
 ) -> JobOutcome {
     let log_dirs: Vec<PathBuf> = stored.plan.log_dirs.iter().map(|dir| dir.path.clone()).collect();
     let context = JobContext::new(&log_dirs, Box::new(emit));
-    apply(storage, state_dir, stored, spec, &JobHost::default(), &context)
+    apply_plan(storage, state_dir, stored, spec, &HostRules::default(), &context)
 }
 
+/// What the host that runs the job prescribes.
 #[derive(Debug, Clone, Default)]
-pub(in crate::engine) struct JobHost {
+pub(in crate::engine) struct HostRules {
     pub(in crate::engine) policy: Policy,
-    /// The user that the broker's service names.
-    pub(in crate::engine) user: Option<BrokerUser>,
+    /// The user that the broker's service runs as.
+    pub(in crate::engine) broker_user: Option<BrokerUser>,
 }
 
 /// Applies a stored plan, unless the host's policy forbids it.
-pub(in crate::engine) fn apply(
+pub(in crate::engine) fn apply_plan(
     storage: &dyn Storage,
     state_dir: &Path,
     stored: &StoredPlan,
     spec: &JobSpec,
-    host: &JobHost,
+    host: &HostRules,
     context: &JobContext,
 ) -> JobOutcome {
     let _span = tracing::info_span!(target: "engine", "apply", plan = %short_hash(&stored.hash)).entered();
     log_apply_start(stored, spec);
-    let outcome = audited(storage, state_dir, stored, spec, host, context);
+    let outcome = apply_with_audit(storage, state_dir, stored, spec, host, context);
     log_apply_end(&outcome, context.progress().steps_done);
     outcome
 }
 
-/// Checks and applies a plan, and records the outcome in the audit log.
-fn audited(
+fn apply_with_audit(
     storage: &dyn Storage,
     state_dir: &Path,
     stored: &StoredPlan,
     spec: &JobSpec,
-    host: &JobHost,
+    host: &HostRules,
     context: &JobContext,
 ) -> JobOutcome {
-    context.enter(Phase::Checking);
+    context.enter_phase(Phase::Checking);
     let audit = match Audit::open(state_dir, spec) {
         Ok(audit) => audit,
         Err(error) => {
             return JobOutcome::Refused { cause: format!("cannot write the audit log: {}", error.message()) };
         }
     };
-    let owner = NewOwner::of(corrected_owner(&stored.plan).or(host.user));
+    let owner = NewOwner::new(corrected_owner(&stored.plan).or(host.broker_user));
     let forbidden = host.policy.forbids(PolicyRequest {
         plan: &stored.plan,
         yes_to_all: spec.confirmed == Confirmed::YesToAll,
@@ -119,40 +121,24 @@ fn audited(
     };
     let outcome = match checked {
         Err(cause) => JobOutcome::Refused { cause },
-        Ok(ready) => {
-            for note in &ready.notes {
+        Ok(locked) => {
+            for note in &locked.warnings {
                 tracing::warn!(target: "engine", "Note from the safety checks: {note}");
                 context.emit(JobEvent::Note { text: note.clone() });
             }
-            journaled(state_dir, &ready, stored, spec, |journal| {
-                // A run that ended before its first step may have left backups that it had not synced.
-                let has_backups = ready.quarantine.as_ref().is_some_and(|dir| storage.stat(dir).is_ok());
-                // If another job has changed these files, as before a resume or an undo, the first sync covers whole
-                // volumes.
-                let follows_job = ready.is_resumed() || has_backups || stored.plan.undoes.is_some();
-                let changed = &ChangedFiles::new(storage, follows_job);
-                let storage = changed;
-                let job = ApplyJob {
-                    changed,
-                    shared: ApplyShared {
-                        storage,
-                        stored,
-                        context,
-                        quarantine: QuarantineDir { storage, root: ready.quarantine.as_deref() },
-                        journal,
-                        trims: Trims::default(),
-                        owner,
-                    },
-                    state_dir,
-                    audit: &audit,
-                    spec,
-                    ready: &ready,
-                };
-                job.run()
+            with_journal(state_dir, &locked, stored, spec, |journal| {
+                // An earlier job may have left unsynced changes or backups. Then the first sync covers whole volumes.
+                let has_backups = locked.quarantine.as_ref().is_some_and(|dir| storage.stat(dir).is_ok());
+                let follows_other_job = locked.is_resumed() || has_backups || stored.plan.undoes.is_some();
+                let storage = &ChangeTracker::new(storage, follows_other_job);
+                let quarantine = QuarantineDir { storage, root: locked.quarantine.as_deref() };
+                let trims = SegmentTrims::default();
+                let shared = ApplyShared { storage, stored, context, quarantine, journal, trims, owner };
+                ApplyJob { shared, changed_files: storage, state_dir, audit: &audit, spec, locked: &locked }.run()
             })
         }
     };
-    let Err(error) = audit.end(&outcome, PlanStore::new(state_dir).loss_of(stored)) else {
+    let Err(error) = audit.record_outcome(&outcome, PlanStore::new(state_dir).loss_of(stored)) else {
         return outcome;
     };
     let audit_error = error.message();
@@ -164,44 +150,46 @@ fn audited(
     }
 }
 
+/// One run of a plan that has passed the checks.
 pub(super) struct ApplyJob<'a> {
     pub(super) shared: ApplyShared<'a>,
-    changed: &'a ChangedFiles<'a>,
+    changed_files: &'a ChangeTracker<'a>,
     pub(super) state_dir: &'a Path,
     pub(super) audit: &'a Audit<'a>,
     spec: &'a JobSpec,
-    ready: &'a LockedPlan,
+    locked: &'a LockedPlan,
 }
 
 /// A partition that has steps, with its progress. The worker that runs its next stage locks it.
-pub(super) struct LogSlot<'a> {
+pub(super) struct PartitionSlot<'a> {
     dir_index: usize,
     pub(super) plan: &'a PartitionPlan,
     apply: Mutex<PartitionApply<'a>>,
 }
 
-impl<'a> LogSlot<'a> {
+impl<'a> PartitionSlot<'a> {
     pub(super) fn lock(&self) -> MutexGuard<'_, PartitionApply<'a>> {
         lock(&self.apply)
     }
 }
 
 impl<'a> ApplyJob<'a> {
+    /// Applies the plan, and turns a failure into the outcome of the job.
     fn run(&self) -> JobOutcome {
-        let incomplete = match self.plan().evacuation() {
+        let incomplete_copies = match self.plan().evacuation() {
             Some(plan) => super::evacuation::evacuate(&self.shared, self.audit, plan),
             None => self.run_phases().map(|()| 0),
         };
-        match incomplete {
-            Ok(incomplete) => match incomplete + unchanged_count(self.plan()) {
-                0 => JobOutcome::Done,
-                left => JobOutcome::DoneButLeft { left },
-            },
+        match incomplete_copies.map(|incomplete| incomplete + unchanged_count(self.plan())) {
+            Ok(0) => JobOutcome::Done,
+            Ok(left) => JobOutcome::DoneButLeft { left },
             Err(ApplyFailure::Stopped) => JobOutcome::Stopped,
-            Err(ApplyFailure::Damaged(cause)) if !self.ready.is_resumed() => {
+            // A backup or the stored plan is damaged, and this run found that out before its first change.
+            Err(ApplyFailure::Damaged(cause)) if !self.locked.is_resumed() => {
                 JobOutcome::Refused { cause: format!("nothing was changed: {cause}") }
             }
             Err(ApplyFailure::Damaged(cause) | ApplyFailure::Failed(cause)) => {
+                // The stored segment scans may no longer describe the files. `&[]` names no log dir whose disk failed.
                 discard_after_job(self.state_dir, &[]);
                 JobOutcome::Failed { cause }
             }
@@ -216,45 +204,59 @@ impl<'a> ApplyJob<'a> {
         &self.shared.stored.plan
     }
 
-    /// Runs phases 2 to 4 of the module comment. After a failure it removes the temporary files, and audits the steps
-    /// that were applied.
+    /// Runs phases 2 to 4 of the module comment.
     fn run_phases(&self) -> Result<(), ApplyFailure> {
         let context = self.shared.context;
-        let slots = self.slots();
-        let steps = slots.iter().map(|slot| slot.lock().steps_left());
-        let mut compactions = Compactions::of(self.plan());
-        context.set_steps_total(steps.sum::<u64>() + compactions.steps());
-        context.enter(Phase::Applying);
-        if self.ready.is_resumed() {
+        let slots = self.make_slots();
+        let steps = slots.iter().map(|slot| slot.lock().pending_step_count());
+        let mut compactions = Compactions::from_plan(self.plan());
+        context.set_steps_total(steps.sum::<u64>() + compactions.step_count());
+        context.enter_phase(Phase::Applying);
+        if self.locked.is_resumed() {
             tracing::info!(target: "engine", "An earlier run of this plan was interrupted. Resuming it.");
         }
-        let deletes = slots.iter().any(|slot| writes_late(slot.plan));
-        let mut pieces = (deletes || self.plan().has_move() && self.plan().act == PlanKind::CleanUp)
-            .then(|| CleanupPieces::new(self, &slots));
-        let done = self.prepare(&slots).and_then(|()| {
-            purge_planned(self.state_dir, self.plan(), &self.spec.who, self.spec.started_at)?;
-            self.execute(&slots, pieces.as_mut()).map_err(ApplyFailure::after_changes)
+        let has_deletions = slots.iter().any(|slot| frees_before_writing(slot.plan));
+        let moves_to_free_space = self.plan().has_move() && self.plan().act == PlanKind::CleanUp;
+        let mut pieces = (has_deletions || moves_to_free_space).then(|| CleanupPieces::new(self, &slots));
+        let result = self.prepare_steps(&slots).and_then(|()| {
+            purge_planned_backups(self.state_dir, self.plan(), &self.spec.who, self.spec.started_at)?;
+            self.run_steps(&slots, pieces.as_mut()).map_err(ApplyFailure::into_failure_after_changes)
         });
-        let mut freed = pieces.map(|pieces| pieces.freed());
-        let done = done.and_then(|()| compactions.apply(self));
+        // Each part of a cleanup adds the bytes that it has freed, or `None` if it cannot measure them.
+        let mut freed: Vec<Option<u64>> = pieces.iter().map(CleanupPieces::freed_bytes).collect();
+        let result = result.and_then(|()| compactions.apply(self));
         if !compactions.is_empty() {
-            freed = Some(freed.unwrap_or(Some(0)).zip(compactions.freed()).map(|(before, more)| before + more));
+            freed.push(compactions.freed_bytes());
         }
-        if let Some(bytes) = freed.flatten() {
-            let _ = context.freed.set(bytes);
+        if !freed.is_empty()
+            && let Some(bytes) = freed.into_iter().sum::<Option<u64>>()
+        {
+            let _ = context.freed_bytes.set(bytes);
         }
-        if done.is_err() {
-            for slot in &slots {
-                let mut log = slot.lock();
-                log.clean_up(self.shared.storage);
-                if !log.is_done() && !log.audit_record().is_empty() {
-                    self.audit.log(log.audit_record())?;
-                }
+        if result.is_err() {
+            self.clean_up_after_failure(&slots)?;
+        }
+        result?;
+        tracing::debug!(target: "engine", partitions = slots.len(), "Applied all steps");
+        self.sync_and_hand_over()
+    }
+
+    /// Removes the temporary files after a failure, and audits the partitions that got only some of their steps.
+    fn clean_up_after_failure(&self, slots: &[PartitionSlot<'a>]) -> Result<(), DiskError> {
+        for slot in slots {
+            let mut log = slot.lock();
+            log.remove_temp_files(self.shared.storage);
+            if !log.is_done() && !log.audit_record.is_empty() {
+                self.audit.record_partition(&log.audit_record)?;
             }
         }
-        done?;
-        tracing::debug!(target: "engine", partitions = slots.len(), "Applied all steps");
-        context.enter(Phase::Syncing);
+        Ok(())
+    }
+
+    /// Makes all steps durable, and then writes the checkpoints and the clean shutdown markers.
+    fn sync_and_hand_over(&self) -> Result<(), ApplyFailure> {
+        let context = self.shared.context;
+        context.enter_phase(Phase::Syncing);
         // Record the segments whose batches the recovery has skipped, for a later `verify`. A failure is only a note,
         // because the broker must come back even if the state dir is full.
         if let Err(error) = SkippedStore::add(self.state_dir, self.plan()) {
@@ -264,105 +266,115 @@ impl<'a> ApplyJob<'a> {
                 format!("krescue cannot record which batches it has skipped: {cause}. After the start, run {verify}.");
             context.emit(JobEvent::Note { text });
         }
-        // A recovery point or a clean shutdown marker vouches for Kafka's own writes too.
+        // Sync Kafka's own files too, because a recovery point or a clean shutdown marker says that they are durable.
         let dirs = self.plan().log_dirs.iter();
         for dir in dirs.filter(|dir| dir.hand_over != HandOver::None || dir.recovery_points.is_some()) {
-            self.changed.add_log_dir(&dir.path)?;
+            self.changed_files.add_log_dir(&dir.path)?;
         }
         self.sync()?;
-        context.enter(Phase::HandingOver);
+        context.enter_phase(Phase::HandingOver);
         for dir in &self.plan().log_dirs {
-            finish_log_dir(&self.shared, dir).map_err(|error| ApplyFailure::from(error).after_changes())?;
+            write_final_dir_files(&self.shared, dir)
+                .map_err(|error| ApplyFailure::from(error).into_failure_after_changes())?;
             tracing::debug!(target: "engine", log_dir = ?dir.path, hand_over = ?dir.hand_over, "Finished a log dir");
-            self.audit.hand_over(&dir.path, dir.hand_over)?;
+            self.audit.record_hand_over(&dir.path, dir.hand_over)?;
         }
         self.shared.trims.save(self.state_dir);
-        let log = MetadataLog::of(self.shared.storage, self.plan());
-        log.map_or(Ok(()), |log| Ok(log.release()?))
+        if let Some(log) = MetadataLogGuard::for_plan(self.shared.storage, self.plan()) {
+            log.remove_guard_file()?;
+        }
+        Ok(())
     }
 
     /// Writes and syncs the backups and the temporary files. Kafka's files do not change.
-    fn prepare(&self, slots: &[LogSlot<'a>]) -> Result<(), ApplyFailure> {
+    fn prepare_steps(&self, slots: &[PartitionSlot<'a>]) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
         let journal = self.shared.journal;
         for dir in &self.plan().log_dirs {
-            check_dir_undo(storage, dir)?;
+            verify_dir_backups(storage, dir)?;
             back_up_dir_files(storage, self.shared.quarantine, journal, dir)?;
         }
-        if let Some(log) = MetadataLog::of(storage, self.plan()) {
-            log.prepare(self.shared.quarantine.root, self.shared.owner)?;
+        if let Some(log) = MetadataLogGuard::for_plan(storage, self.plan()) {
+            log.create_or_back_up_dir(self.shared.quarantine.root, self.shared.owner)?;
         }
-        let all: Vec<&LogSlot<'a>> = slots.iter().collect();
-        self.in_parallel(&all, |slot| slot.lock().prepare(&self.shared))?;
+        let all: Vec<&PartitionSlot<'a>> = slots.iter().collect();
+        self.for_each_in_parallel(&all, |slot| slot.lock().prepare(&self.shared))?;
         self.sync()?;
         journal.sync()?;
         tracing::debug!(target: "engine", "The backups and the temporary files are durable");
         Ok(())
     }
 
-    /// Changes the top-level files that must come first, and runs all steps. A cleanup runs them through `pieces`.
-    fn execute(&self, slots: &[LogSlot<'a>], pieces: Option<&mut CleanupPieces<'_, 'a>>) -> Result<(), ApplyFailure> {
-        let mut waiting: Vec<&LogSlot<'a>> = slots.iter().collect();
+    /// Changes the top-level files that must come first, and runs all steps. A cleanup runs them through `pieces`. The
+    /// guard file keeps Kafka from starting on a half-changed metadata log.
+    fn run_steps(
+        &self,
+        slots: &[PartitionSlot<'a>],
+        pieces: Option<&mut CleanupPieces<'_, 'a>>,
+    ) -> Result<(), ApplyFailure> {
+        let mut unfinished: Vec<&PartitionSlot<'a>> = slots.iter().collect();
         let storage = self.shared.storage;
-        if let Some(log) = MetadataLog::of(storage, self.plan()) {
-            log.guard(&self.shared.stored.hash, self.shared.owner)?;
+        if let Some(log) = MetadataLogGuard::for_plan(storage, self.plan()) {
+            log.write_guard_file(&self.shared.stored.hash, self.shared.owner)?;
         }
         for dir in &self.plan().log_dirs {
             revert_dir_files(storage, dir)?;
-            empty_marker(storage, dir)?;
-            begin_log_dir(&self.shared, dir)?;
+            clear_marker_epoch(storage, dir)?;
+            write_early_dir_files(&self.shared, dir)?;
         }
         if let Some(pieces) = pieces {
             return pieces.apply(self);
         }
         // Run one stage of every partition, then sync once. Syncing each partition would take thousands of syncs.
-        while !waiting.is_empty() {
-            self.run_stage(&waiting)?;
-            waiting.retain(|slot| !slot.lock().is_done());
-            if !waiting.is_empty() {
+        while !unfinished.is_empty() {
+            self.run_next_stages(&unfinished)?;
+            unfinished.retain(|slot| !slot.lock().is_done());
+            if !unfinished.is_empty() {
                 self.sync()?;
             }
         }
         Ok(())
     }
 
-    /// Runs the next stage of each of these partitions.
-    pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>]) -> Result<(), ApplyFailure> {
-        self.in_parallel(slots, |slot| {
+    pub(super) fn run_next_stages(&self, slots: &[&PartitionSlot<'a>]) -> Result<(), ApplyFailure> {
+        self.for_each_in_parallel(slots, |slot| {
             let mut log = slot.lock();
-            if log.audit_record().is_empty() {
-                self.shared.emit_state(slot.dir_index, slot.plan, LogState::Applying);
+            let is_first_stage = log.audit_record.is_empty();
+            if is_first_stage {
+                self.shared.emit_partition_state(slot.dir_index, slot.plan, LogState::Applying);
             }
-            log.execute(&self.shared)?;
+            log.run_next_stage(&self.shared)?;
             if log.is_done() {
-                self.audit.log(log.audit_record())?;
-                self.shared.emit_state(slot.dir_index, slot.plan, LogState::Done);
+                self.audit.record_partition(&log.audit_record)?;
+                self.shared.emit_partition_state(slot.dir_index, slot.plan, LogState::Done);
             }
             Ok(())
         })
     }
 
     /// Returns the partitions that have steps, and emits the final state of the others.
-    fn slots(&self) -> Vec<LogSlot<'a>> {
+    fn make_slots(&self) -> Vec<PartitionSlot<'a>> {
         let mut slots = Vec::new();
         for (index, dir) in self.plan().log_dirs.iter().enumerate() {
-            let counters = self.shared.context.dir(index);
+            let counters = self.shared.context.dir_counters(index);
             for (plan, staging) in assign_staging_dirs(dir) {
                 if let Some(counters) = counters {
-                    counters.logs_total.fetch_add(1, Ordering::Relaxed);
+                    counters.partitions_total.fetch_add(1, Ordering::Relaxed);
                     counters.bytes_total.fetch_add(copied_bytes(plan), Ordering::Relaxed);
                 }
+                // `Compactions` applies these after all other steps.
                 if plan.is_compaction() {
                     continue;
                 }
                 if plan.is_changed() {
-                    let done = self.ready.steps_done(&dir.path, &plan.dir_name);
-                    let apply = Mutex::new(PartitionApply::new(&dir.path, plan, done, staging));
-                    slots.push(LogSlot { dir_index: index, plan, apply });
+                    let applied = self.locked.already_applied(&dir.path, &plan.dir_name);
+                    let apply = Mutex::new(PartitionApply::new(&dir.path, plan, applied, staging));
+                    slots.push(PartitionSlot { dir_index: index, plan, apply });
                     continue;
                 }
+                // `reaches_end` is false if the partition is skipped, undecided, unreadable or cannot be loaded.
                 let state = if plan.verdict.reaches_end() { LogState::Done } else { LogState::Left };
-                self.shared.emit_state(index, plan, state);
+                self.shared.emit_partition_state(index, plan, state);
             }
         }
         slots
@@ -371,17 +383,18 @@ impl<'a> ApplyJob<'a> {
     /// Runs `work` on every partition in parallel, and stops at the first failure.
     ///
     /// The calling thread syncs in the background, so that little is left for the final sync.
-    pub(super) fn in_parallel(
+    pub(super) fn for_each_in_parallel(
         &self,
-        slots: &[&LogSlot<'a>],
-        work: impl Fn(&LogSlot<'a>) -> Result<(), ApplyFailure> + Sync,
+        slots: &[&PartitionSlot<'a>],
+        work: impl Fn(&PartitionSlot<'a>) -> Result<(), ApplyFailure> + Sync,
     ) -> Result<(), ApplyFailure> {
-        let threads = self.spec.threads.and_then(NonZeroUsize::new).map_or_else(crate::disk::cores, NonZeroUsize::get);
-        let per_share = (slots.len() / (threads * SHARES_PER_WORKER)).clamp(1, PARTITIONS_PER_STAGING_DIR);
+        let threads =
+            self.spec.threads.and_then(NonZeroUsize::new).map_or_else(crate::disk::cpu_thread_count, NonZeroUsize::get);
+        let batch_len = (slots.len() / (threads * BATCHES_PER_WORKER)).clamp(1, PARTITIONS_PER_STAGING_DIR);
         let by_dir = slots.chunk_by(|a, b| a.dir_index == b.dir_index);
-        let shares: Vec<_> = by_dir.flat_map(|logs| logs.chunks(per_share)).collect();
-        let firsts = shares.iter().filter_map(|share| share.first());
-        let pool = self.ready.volumes.worker_pool::<()>(firsts.map(|slot| (slot.dir_index, ReadSize::Long)));
+        let batches: Vec<_> = by_dir.flat_map(|logs| logs.chunks(batch_len)).collect();
+        let first_slots = batches.iter().filter_map(|batch| batch.first());
+        let pool = self.locked.scheduler.worker_pool::<()>(first_slots.map(|slot| (slot.dir_index, ReadSize::Long)));
         let failure: Mutex<Option<ApplyFailure>> = Mutex::new(None);
         let fail = |error| {
             pool.stop();
@@ -395,18 +408,18 @@ impl<'a> ApplyJob<'a> {
         let span = tracing::Span::current();
         let run_worker = |request_sync: SyncSender<()>| {
             let _span = span.enter();
-            while let Some((task, _permit)) = pool.next() {
-                let WorkerTask::Log(number) = task else { continue };
-                let share = shares.get(number).copied().unwrap_or_default().iter();
-                for slot in share.take_while(|_| lock(&failure).is_none()) {
+            while let Some((task, _permit)) = pool.next_task() {
+                let WorkerTask::Partition(batch_index) = task else { continue };
+                let batch = batches.get(batch_index).copied().unwrap_or_default().iter();
+                for slot in batch.take_while(|_| lock(&failure).is_none()) {
                     let dir = &slot.plan.dir_name;
                     let _span = tracing::debug_span!(target: "engine", "partition", ?dir).entered();
                     if let Err(error) = work(slot) {
                         tracing::debug!(target: "engine", ?error, "The partition was not finished");
                         fail(error);
                     }
-                    let before = finished.fetch_add(1, Ordering::Relaxed);
-                    if (before + 1).is_multiple_of(LOGS_PER_EARLY_SYNC) {
+                    let finished_before = finished.fetch_add(1, Ordering::Relaxed);
+                    if (finished_before + 1).is_multiple_of(PARTITIONS_PER_EARLY_SYNC) {
                         // The request is dropped if a sync is already running.
                         let _ = request_sync.try_send(());
                     }
@@ -415,7 +428,7 @@ impl<'a> ApplyJob<'a> {
         };
         std::thread::scope(|scope| {
             let (request_sync, sync_requests) = sync_channel(0);
-            let workers: Vec<_> = std::iter::repeat_n(request_sync, threads.min(shares.len()))
+            let workers: Vec<_> = std::iter::repeat_n(request_sync, threads.min(batches.len()))
                 .map(|request_sync| scope.spawn(move || run_worker(request_sync)))
                 .collect();
             // The kernel reports a failed write only once, so this error must not be ignored.
@@ -435,16 +448,17 @@ impl<'a> ApplyJob<'a> {
     /// Makes the changes so far durable, in the log dirs and in the quarantine.
     pub(super) fn sync(&self) -> Result<(), ApplyFailure> {
         let started = Instant::now();
-        self.changed.sync(self.ready.sync_paths.values())?;
+        self.changed_files.sync(self.locked.sync_paths.values())?;
         tracing::debug!(target: "engine", elapsed = ?started.elapsed(), "Synced the changes");
         Ok(())
     }
 }
 
-/// Writes the journal's first line, calls `run`, and records its outcome.
-fn journaled(
+/// Calls `run`, and records its start and its outcome in the plan's journal. An undo records both in the journal of the
+/// undone plan too.
+fn with_journal(
     state_dir: &Path,
-    ready: &LockedPlan,
+    locked: &LockedPlan,
     stored: &StoredPlan,
     spec: &JobSpec,
     run: impl FnOnce(&Journal) -> JobOutcome,
@@ -458,14 +472,14 @@ fn journaled(
         journal.write(&line(stored.hash.clone()))?;
         journal.sync()
     };
-    let begun = Journal::begin(state_dir, stored, spec, ready.quarantine.as_deref())
+    let begun = Journal::begin(state_dir, stored, spec, locked.quarantine.as_deref())
         .and_then(|journal| record_undo(&|by| JournalLine::Undoing { by, at }).map(|()| journal));
     let journal = match begun {
         Ok(journal) => journal,
         Err(error) => return JobOutcome::Refused { cause: format!("cannot write the journal: {}", error.message()) },
     };
     let outcome = run(&journal);
-    let ended = || -> Result<(), DiskError> {
+    let record_end = || -> Result<(), DiskError> {
         journal.write(&JournalLine::End { outcome: outcome.clone() })?;
         journal.sync()?;
         match outcome {
@@ -473,7 +487,7 @@ fn journaled(
             _ => Ok(()),
         }
     };
-    match ended() {
+    match record_end() {
         Ok(()) => outcome,
         Err(error) => JobOutcome::Failed { cause: format!("journal: {}", error.message()) },
     }
@@ -481,20 +495,20 @@ fn journaled(
 
 /// Counts the requested partitions that stay unchanged. A log dir that could not be listed counts as one.
 fn unchanged_count(plan: &RecoveryPlan) -> u64 {
-    let in_dir = |dir: &LogDirPlan| {
-        if is_failed_dir(dir) {
+    let count_in_dir = |dir: &LogDirPlan| {
+        if is_unlisted_log_dir(dir) {
             return 1;
         }
-        // An unselected partition counts too if it prevented the requested clean shutdown marker.
+        // An unselected partition counts too if it kept its dir from getting the requested marker (`Clean`).
         let lacks_marker = plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify;
-        let is_left = |log: &&PartitionPlan| log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log);
+        let is_left = |log: &&PartitionPlan| log.verdict.is_unresolved() || (lacks_marker && needs_kafka_recovery(log));
         dir.partitions.iter().filter(is_left).count()
     };
-    plan.log_dirs.iter().map(in_dir).sum::<usize>() as u64
+    plan.log_dirs.iter().map(count_in_dir).sum::<usize>() as u64
 }
 
-/// Checks whether planning found no log dir to read there.
-pub(crate) fn is_failed_dir(dir: &LogDirPlan) -> bool {
+/// Checks whether planning could not read this path as a log dir.
+pub(crate) fn is_unlisted_log_dir(dir: &LogDirPlan) -> bool {
     dir.partitions.is_empty()
         && dir.stamps.is_empty()
         && dir.findings.iter().any(|finding| finding.code == crate::log::FindingCode::LogDir)
@@ -524,13 +538,13 @@ mod tests {
         let spec = JobSpec::of(&stored, at, Who::named("tester"), Confirmed::Typed);
         let context = JobContext::new(std::slice::from_ref(&log_dir), Box::new(|_| ()));
         context.cancel();
-        let outcome = apply(&RealStorage, &state, &stored, &spec, &JobHost::default(), &context);
+        let outcome = apply_plan(&RealStorage, &state, &stored, &spec, &HostRules::default(), &context);
         assert_eq!(outcome, JobOutcome::Stopped);
         let names = std::fs::read_dir(&partition).unwrap().count();
         assert_eq!(names, 1, "no file of krescue's own is left");
 
         let context = JobContext::new(std::slice::from_ref(&log_dir), Box::new(|_| ()));
-        let outcome = apply(&RealStorage, &state, &stored, &spec, &JobHost::default(), &context);
+        let outcome = apply_plan(&RealStorage, &state, &stored, &spec, &HostRules::default(), &context);
         assert_eq!(outcome, JobOutcome::Done);
         let log = std::fs::metadata(partition.join("00000000000000000000.log")).unwrap();
         assert_eq!(log.len(), 0);

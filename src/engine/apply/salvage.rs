@@ -1,27 +1,27 @@
 //! Writes the repaired copy of a segment, and checks it before it replaces the damaged one.
 //!
 //! This is the writing half of a salvage, which repairs or drops damaged batches. The plan describes the new segment as
-//! a `Rewrite`: ranges kept from the old file, zeros, and new bytes. `apply::partition` calls `copy_part`.
+//! a `Rewrite`: ranges kept from the old file, zeros, and new bytes.
 
 use std::path::Path;
 
-use super::failure::ApplyFailure;
 use super::partition::ApplyShared;
+use super::{ApplyFailure, stop_if_requested};
 use crate::disk::{CopyRange, DiskAction, DiskError, Ownership, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::engine::read::gaps::pages;
-use crate::engine::read::patched::{PatchedStorage, positioned};
+use crate::engine::read::gaps::page_starts;
+use crate::engine::read::patched::{PatchedStorage, parts_with_positions};
 use crate::engine::read::segment_file::SegmentFile;
 use crate::format::checksum::crc32c;
 use crate::format::zeros::are_zeros;
-use crate::log::{SegmentSource as _, valid_at};
+use crate::log::{SegmentSource as _, valid_header_at};
 use crate::plan::PartitionPlan;
 use crate::plan::salvage::{Rewrite, RewritePart, SalvagedRange};
 
 /// The new segment is this much younger than the old one. Retention can depend on its age, and a resumed job or an undo
 /// must be able to tell two files of equal length apart.
-const LATER_NS: i64 = 1_000_000_000;
+const MTIME_SHIFT_NS: i64 = 1_000_000_000;
 
 /// Returns the new contents of `file`, if the plan salvages it.
 fn rewrite_of<'a>(plan: &'a PartitionPlan, file: &str) -> Option<&'a Rewrite> {
@@ -32,11 +32,12 @@ fn rewrite_of<'a>(plan: &'a PartitionPlan, file: &str) -> Option<&'a Rewrite> {
 pub(super) fn repaired_mtime(plan: &PartitionPlan, file: &str) -> Option<i64> {
     rewrite_of(plan, file)?;
     let at = plan.stamps.binary_search_by(|stamp| stamp.name.as_str().cmp(file));
-    Some(plan.stamps.get(at.ok()?)?.mtime_ns.saturating_add(LATER_NS))
+    Some(plan.stamps.get(at.ok()?)?.mtime_ns.saturating_add(MTIME_SHIFT_NS))
 }
 
-/// Fills the empty file `temp` with a part of the file `source` at `path`, or of its repaired form.
-pub(super) fn copy_part(
+/// Fills the empty file `temp` with `len` bytes from position `start` of the segment at `path`, whose name in the plan
+/// is `source`. If the plan salvages that segment, `temp` gets its repaired form instead.
+pub(super) fn write_segment_part(
     shared: &ApplyShared<'_>,
     plan: &PartitionPlan,
     source: &str,
@@ -62,32 +63,36 @@ fn write_repaired(
     len: u64,
 ) -> Result<(), ApplyFailure> {
     let storage = shared.storage;
-    // A segment that was lost has no stamp.
-    let old = repaired_mtime(plan, &rewrite.file).map(|_| storage.stat(path)).transpose()?;
+    // The plan may rebuild a segment whose file is lost.
+    let has_old_file = repaired_mtime(plan, &rewrite.file).is_some();
+    let old = if has_old_file { Some(storage.stat(path)?) } else { None };
     if let Some(old) = &old {
         recheck_damage(storage, plan, rewrite, path, old.len)?;
     }
-    for (to, part) in positioned(&rewrite.parts).take_while(|(at, _)| *at < len) {
-        if shared.context.is_cancelled() {
-            return Err(ApplyFailure::Stopped);
-        }
-        let piece = |from| CopyRange { from, len: part.size().min(len - to), to };
+    for (to, part) in parts_with_positions(&rewrite.parts).take_while(|(at, _)| *at < len) {
+        stop_if_requested(shared.context)?;
+        let part_len = part.size().min(len - to);
+        let range_from = |from| CopyRange { from, len: part_len, to };
         match part {
-            RewritePart::Kept { position, .. } => storage.copy_into(path, piece(*position), temp)?,
-            RewritePart::Zeros { .. } => storage.set_len(temp, to + piece(0).len)?,
+            RewritePart::Kept { position, .. } => storage.copy_into(path, range_from(*position), temp)?,
+            RewritePart::Zeros { .. } => storage.set_len(temp, to + part_len)?,
             RewritePart::New(content) => {
+                // A storage can write into the middle of a file only by copying, so the bytes go through a second file.
                 let bytes = shared.stored.content(content)?;
                 let owner = Ownership::of(temp).map_err(DiskError::of(DiskAction::Stat, temp))?;
                 let source = with_suffix(path, &format!(".part{TEMP_SUFFIX}"));
                 let copied = (storage.write_file(&source, &bytes, &owner))
-                    .and_then(|()| storage.copy_into(&source, piece(0), temp));
+                    .and_then(|()| storage.copy_into(&source, range_from(0), temp));
                 let removed = storage.remove(&source);
                 copied.and(removed)?;
             }
         }
     }
-    check_batches(storage, temp, rewrite.valid_len, path)?;
-    Ok(old.map_or(Ok(()), |old| storage.set_mtime(temp, old.mtime_ns.saturating_add(LATER_NS)))?)
+    verify_batches(storage, temp, rewrite.valid_len, path)?;
+    if let Some(old) = old {
+        storage.set_mtime(temp, old.mtime_ns.saturating_add(MTIME_SHIFT_NS))?;
+    }
+    Ok(())
 }
 
 /// Reads the damaged bytes from the disk once more. Otherwise one bad read during planning could drop valid batches.
@@ -100,12 +105,12 @@ fn recheck_damage(
 ) -> Result<(), ApplyFailure> {
     let ranges = plan.verdict.salvage().into_iter().flat_map(|salvage| &salvage.ranges);
     let ranges = ranges.filter(|range| range.file == rewrite.file);
-    let checked = |range: &SalvagedRange| range.len.min(SalvagedRange::CHECKED_BYTES);
+    let checked_len = |range: &SalvagedRange| range.len.min(SalvagedRange::CHECKED_BYTES);
     let disk = storage.open(path)?;
     for range in ranges.clone() {
-        disk.drop_cached(range.position, checked(range));
+        disk.drop_cached(range.position, checked_len(range));
     }
-    for position in rewrite.unreadable.iter().flat_map(pages) {
+    for position in rewrite.unreadable.iter().flat_map(page_starts) {
         let mut page = [0; 4096];
         // The plan has taken these bytes for zeros, which is what a copy from a failing disk has there.
         if disk.read_at(&mut page, position).is_ok() && !are_zeros(&page) {
@@ -118,33 +123,35 @@ fn recheck_damage(
     }
     // The bad sectors read as zeros.
     let has_bad_sectors = !rewrite.unreadable.is_empty();
-    let patched = has_bad_sectors.then(|| (path.to_owned(), RewritePart::keeping(0..len, &rewrite.unreadable)));
-    let readable = PatchedStorage { inner: storage, files: patched.into_iter().collect(), contents: None };
-    let mut file = SegmentFile::open(&readable, path, len)?.strict();
+    let patched = has_bad_sectors.then(|| (path.to_owned(), RewritePart::keeping_range(0..len, &rewrite.unreadable)));
+    let readable =
+        PatchedStorage { inner: storage, parts_by_file: patched.into_iter().collect(), content_lookup: None };
+    let mut file = SegmentFile::open(&readable, path, len)?.failing_at_bad_sectors();
     for range in ranges {
-        let checksum = crc32c(file.read(range.position, checked(range)));
-        file.check()?;
+        let checksum = crc32c(file.read(range.position, checked_len(range)));
+        file.check_reads()?;
         if checksum != range.checksum {
-            return Err(unstable(path, range.position));
+            return Err(reads_differently_error(path, range.position));
         }
     }
     Ok(())
 }
 
-fn check_batches(storage: &dyn Storage, temp: &Path, len: u64, path: &Path) -> Result<(), ApplyFailure> {
-    let mut file = SegmentFile::open(storage, temp, len)?.strict();
+/// Checks that the first `len` bytes of `temp` are valid batches. The error names the original at `path`.
+fn verify_batches(storage: &dyn Storage, temp: &Path, len: u64, path: &Path) -> Result<(), ApplyFailure> {
+    let mut file = SegmentFile::open(storage, temp, len)?.failing_at_bad_sectors();
     let mut position = 0;
-    while let Some(header) = valid_at(&mut file, position, len) {
+    while let Some(header) = valid_header_at(&mut file, position, len) {
         position += header.size();
     }
-    file.check()?;
+    file.check_reads()?;
     if position < len {
-        return Err(unstable(path, position));
+        return Err(reads_differently_error(path, position));
     }
     Ok(())
 }
 
-fn unstable(path: &Path, position: u64) -> ApplyFailure {
+fn reads_differently_error(path: &Path, position: u64) -> ApplyFailure {
     ApplyFailure::Damaged(format!(
         "{} reads differently near byte {position} than when the plan was made. The disk, cable or memory may be \
          faulty: check the kernel log, then create a new plan",

@@ -1,5 +1,5 @@
-//! The journal of an apply, `STATE/journals/HASH.jsonl`. It lists the backups and the final file stamps, for an undo or
-//! a resumed run.
+//! Writes and reads the journal of an apply, `STATE/journals/HASH.jsonl`. For an undo or a resumed run, it lists the
+//! backups, and the *stamp* (name, inode, length and modification time) of each file after the apply.
 //!
 //! The file has append-only JSON lines. An unterminated last line is the result of a power failure and is ignored. The
 //! backups are synced first, then the journal, and only then do their steps run.
@@ -22,10 +22,12 @@ use crate::terms::Timestamp;
 
 const SCHEMA: u32 = 1;
 
+/// One line of the journal. Its names are stored: `dir` is a log dir, `Log` a partition, `kept` means backed up, and
+/// `Left` is the state that the apply left.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "line", rename_all = "snake_case")]
 pub(in crate::engine) enum JournalLine {
-    Begin(Begin),
+    Begin(RunStart),
     /// The backups of one partition, by step index.
     Log {
         dir: PathBuf,
@@ -70,7 +72,7 @@ pub(in crate::engine) enum JournalLine {
 
 /// The first line of each run of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::engine) struct Begin {
+pub(in crate::engine) struct RunStart {
     pub(in crate::engine) schema: u32,
     pub(in crate::engine) at: Timestamp,
     pub(in crate::engine) who: Who,
@@ -115,10 +117,10 @@ impl Journal {
         spec: &JobSpec,
         quarantine: Option<&Path>,
     ) -> Result<Self, DiskError> {
-        let this = Self::append_to(state_dir, &stored.hash)?;
+        let journal = Self::append_to(state_dir, &stored.hash)?;
         let plan = &stored.plan;
         let changed = plan.partitions().filter(|log| log.is_changed());
-        this.write(&JournalLine::Begin(Begin {
+        journal.write(&JournalLine::Begin(RunStart {
             schema: SCHEMA,
             at: spec.started_at,
             who: spec.who.clone(),
@@ -127,32 +129,31 @@ impl Journal {
             partitions: changed.map(|log| log.dir_name.clone()).collect(),
             undoes: plan.undoes.clone(),
         }))?;
-        Ok(this)
+        Ok(journal)
     }
 
+    /// Opens the journal of the plan `hash` for appending, and creates it if needed.
     pub(in crate::engine) fn append_to(state_dir: &Path, hash: &str) -> Result<Self, DiskError> {
-        let dir = journals(state_dir);
+        let dir = journals_dir(state_dir);
         create_dirs(&dir)?;
         sync_dir(state_dir)?;
         let path = journal_path(state_dir, hash);
-        let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
+        let mut file = files::open_append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         end_torn_line(&mut file).map_err(DiskError::of(DiskAction::Write, &path))?;
         sync_dir(&dir)?;
         Ok(Self { path, file: Mutex::new(file) })
     }
 
     pub(in crate::engine) fn write(&self, line: &JournalLine) -> Result<(), DiskError> {
-        let write = |error| DiskError::new(DiskAction::Write, &self.path, error);
-        let mut bytes = serde_json::to_vec(line).map_err(|error| write(error.into()))?;
+        let write_error = |error| DiskError::new(DiskAction::Write, &self.path, error);
+        let mut bytes = serde_json::to_vec(line).map_err(|error| write_error(error.into()))?;
         bytes.push(b'\n');
-        let mut file = lock(&self.file);
-        file.write_all(&bytes).map_err(write)
+        lock(&self.file).write_all(&bytes).map_err(write_error)
     }
 
     /// Makes all lines durable.
     pub(in crate::engine) fn sync(&self) -> Result<(), DiskError> {
-        let file = lock(&self.file);
-        file.sync_data().map_err(DiskError::of(DiskAction::Sync, &self.path))
+        lock(&self.file).sync_data().map_err(DiskError::of(DiskAction::Sync, &self.path))
     }
 }
 
@@ -175,121 +176,109 @@ pub(in crate::engine) struct JournalDir {
 
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::engine) struct JournalContents {
-    /// The start of the latest run.
-    pub(in crate::engine) begin: Begin,
+    pub(in crate::engine) latest_run: RunStart,
     /// The records by log dir and partition directory name.
-    pub(in crate::engine) logs: HashMap<(PathBuf, String), JournalPartition>,
-    /// The records by log dir.
+    pub(in crate::engine) partitions: HashMap<(PathBuf, String), JournalPartition>,
     pub(in crate::engine) dirs: HashMap<PathBuf, JournalDir>,
-    /// The outcome of the latest run; `None` if it recorded none.
-    pub(in crate::engine) ended: Option<JobOutcome>,
-    pub(in crate::engine) undoing: bool,
+    /// The outcome of the latest run; `None` if that is still running or was killed.
+    pub(in crate::engine) outcome: Option<JobOutcome>,
+    /// This stays set after the undo has finished.
+    pub(in crate::engine) has_undo_begun: bool,
     /// The hash and time of the plan that completed the undo.
-    pub(in crate::engine) undone: Option<(String, Timestamp)>,
-    /// When the backups were deleted.
-    pub(in crate::engine) purged: Option<Timestamp>,
+    pub(in crate::engine) undone_by: Option<(String, Timestamp)>,
+    pub(in crate::engine) purged_at: Option<Timestamp>,
 }
 
 impl JournalContents {
     /// Reads a plan's journal; `None` if the plan was never applied.
     pub(in crate::engine) fn read(state_dir: &Path, hash: &str) -> Result<Option<Self>, EngineError> {
         let path = journal_path(state_dir, hash);
-        let Some(bytes) = read_if_exists(&path)? else {
-            return Ok(None);
-        };
-        let mut text: Option<Self> = None;
+        let Some(bytes) = read_if_exists(&path)? else { return Ok(None) };
+        let mut contents: Option<Self> = None;
         for (number, line) in bytes.split_inclusive(|byte| *byte == b'\n').enumerate() {
-            let Some(line) = line.strip_suffix(b"\n") else {
-                break;
-            };
-            match serde_json::from_slice(line) {
-                Ok(JournalLine::Begin(begin)) => match &mut text {
-                    Some(text) => text.begin_again(begin),
-                    None => text = Some(Self::of(begin)),
-                },
-                Ok(line) => {
-                    if let Some(text) = &mut text {
-                        text.add(line);
-                    }
-                }
+            let Some(line) = line.strip_suffix(b"\n") else { break };
+            match (serde_json::from_slice::<JournalLine>(line), &mut contents) {
+                (Ok(JournalLine::Begin(begin)), None) => contents = Some(Self::new(begin)),
+                (Ok(line), Some(contents)) => contents.add(line),
+                (Ok(_), None) => {}
                 // A later run terminated this torn line with a space; see `end_torn_line`.
-                Err(_) if line.is_empty() || line.ends_with(b" ") => {}
-                Err(error) => return Err(EngineError::damaged(&path, &format!("line {}: {error}", number + 1))),
+                (Err(_), _) if line.is_empty() || line.ends_with(b" ") => {}
+                (Err(error), _) => return Err(EngineError::damaged(&path, &format!("line {}: {error}", number + 1))),
             }
         }
-        Ok(text)
+        Ok(contents)
     }
 
-    fn of(begin: Begin) -> Self {
+    fn new(latest_run: RunStart) -> Self {
         Self {
-            begin,
-            logs: HashMap::new(),
+            latest_run,
+            partitions: HashMap::new(),
             dirs: HashMap::new(),
-            ended: None,
-            undoing: false,
-            undone: None,
-            purged: None,
+            outcome: None,
+            has_undo_begun: false,
+            undone_by: None,
+            purged_at: None,
         }
     }
 
-    /// Handles a further run. It keeps the backups of an interrupted run, but starts fresh after an undo or a purge.
-    fn begin_again(&mut self, begin: Begin) {
-        if self.undone.is_some() || self.purged.is_some() {
-            *self = Self::of(begin);
+    /// Starts a further run of the plan. It keeps the backups of an interrupted run, but not after an undo or a purge.
+    fn begin_again(&mut self, begin: RunStart) {
+        if self.undone_by.is_some() || self.purged_at.is_some() {
+            *self = Self::new(begin);
         } else {
-            self.begin = begin;
-            self.ended = None;
+            self.latest_run = begin;
+            self.outcome = None;
         }
     }
 
     fn add(&mut self, line: JournalLine) {
         match line {
-            JournalLine::Begin(_) => {}
+            JournalLine::Begin(begin) => self.begin_again(begin),
             JournalLine::Log { dir, partition, kept } => {
-                self.logs.entry((dir, partition)).or_default().backups.extend(kept);
+                self.partitions.entry((dir, partition)).or_default().backups.extend(kept);
             }
             JournalLine::Dir { dir, kept } => {
                 // Keep the first record, which has the original files.
                 self.dirs.entry(dir).or_insert(JournalDir { backups: kept, final_stamps: None });
             }
             JournalLine::LogLeft { dir, partition, stamps } => {
-                self.logs.entry((dir, partition)).or_default().final_stamps = Some(stamps);
+                self.partitions.entry((dir, partition)).or_default().final_stamps = Some(stamps);
             }
             JournalLine::DirLeft { dir, stamps } => {
                 self.dirs.entry(dir).or_default().final_stamps = Some(stamps);
             }
-            JournalLine::End { outcome } => self.ended = Some(outcome),
-            JournalLine::Undoing { .. } => self.undoing = true,
-            JournalLine::Undone { by, at } => self.undone = Some((by, at)),
-            JournalLine::Purged { at, .. } => self.purged = Some(at),
+            JournalLine::End { outcome } => self.outcome = Some(outcome),
+            JournalLine::Undoing { .. } => self.has_undo_begun = true,
+            JournalLine::Undone { by, at } => self.undone_by = Some((by, at)),
+            JournalLine::Purged { at, .. } => self.purged_at = Some(at),
         }
     }
 
     /// Checks whether the latest run was interrupted, so that applying the plan again resumes it.
     pub(in crate::engine) fn is_interrupted(&self) -> bool {
-        self.undone.is_none() && matches!(self.ended, None | Some(JobOutcome::Stopped | JobOutcome::Failed { .. }))
+        self.undone_by.is_none() && matches!(self.outcome, None | Some(JobOutcome::Stopped | JobOutcome::Failed { .. }))
     }
 
     /// Returns the reason why the plan cannot be undone, if the journal alone shows one.
     pub(in crate::engine) fn undo_blocker(&self) -> Option<String> {
-        if let Some((by, at)) = &self.undone {
+        if let Some((by, at)) = &self.undone_by {
             return Some(format!("it was already undone at {} by plan {}", at.utc_text(), short_hash(by)));
         }
-        if let Some(at) = self.purged {
+        if let Some(at) = self.purged_at {
             return Some(format!("its backup was purged at {}", at.utc_text()));
         }
-        let none = "it was applied without a quarantine, so there is no backup";
-        self.begin.quarantine.is_none().then(|| none.to_owned())
+        let no_backup = "it was applied without a quarantine, so there is no backup";
+        self.latest_run.quarantine.is_none().then(|| no_backup.to_owned())
     }
 
-    pub(in crate::engine) fn log(&self, dir: &Path, partition: &str) -> Option<&JournalPartition> {
-        self.logs.get(&(dir.to_owned(), partition.to_owned()))
+    pub(in crate::engine) fn partition(&self, dir: &Path, partition: &str) -> Option<&JournalPartition> {
+        self.partitions.get(&(dir.to_owned(), partition.to_owned()))
     }
 }
 
 /// Returns the hashes of the plans that have a journal, sorted.
 pub(in crate::engine) fn journal_hashes(state_dir: &Path) -> Result<Vec<String>, EngineError> {
-    let names = file_names(&journals(state_dir))?;
+    let names = file_names(&journals_dir(state_dir))?;
     Ok(names.iter().filter_map(|name| name.strip_suffix(".jsonl")).map(str::to_owned).collect())
 }
 
@@ -297,13 +286,13 @@ pub(in crate::engine) fn journal_hashes(state_dir: &Path) -> Result<Vec<String>,
 pub(in crate::engine) fn drop_backup_records(
     state_dir: &Path,
     hash: &str,
-    text: &JournalContents,
+    journal: &JournalContents,
     purged: JournalLine,
 ) -> Result<(), EngineError> {
     let path = journal_path(state_dir, hash);
-    let mut lines = vec![JournalLine::Begin(text.begin.clone())];
-    lines.extend(text.ended.clone().map(|outcome| JournalLine::End { outcome }));
-    lines.extend(text.undone.clone().map(|(by, at)| JournalLine::Undone { by, at }));
+    let mut lines = vec![JournalLine::Begin(journal.latest_run.clone())];
+    lines.extend(journal.outcome.clone().map(|outcome| JournalLine::End { outcome }));
+    lines.extend(journal.undone_by.clone().map(|(by, at)| JournalLine::Undone { by, at }));
     lines.push(purged);
     let mut bytes = Vec::new();
     for line in lines {
@@ -311,15 +300,15 @@ pub(in crate::engine) fn drop_backup_records(
         bytes.push(b'\n');
     }
     replace_synced(&path, &path.with_extension("tmp"), &bytes)?;
-    Ok(sync_dir(&journals(state_dir))?)
+    Ok(sync_dir(&journals_dir(state_dir))?)
 }
 
-fn journals(state_dir: &Path) -> PathBuf {
+fn journals_dir(state_dir: &Path) -> PathBuf {
     state_dir.join("journals")
 }
 
 pub(in crate::engine) fn journal_path(state_dir: &Path, hash: &str) -> PathBuf {
-    journals(state_dir).join(format!("{hash}.jsonl"))
+    journals_dir(state_dir).join(format!("{hash}.jsonl"))
 }
 
 /// Terminates a torn last line with a space and a newline. The space lets readers distinguish it from damage.

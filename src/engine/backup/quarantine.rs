@@ -1,4 +1,5 @@
-//! Backs up and restores the data that an apply deletes: `QUARANTINE/PLAN/LOG-DIR/PARTITION-DIR/FILE~STATE[~FROM-TO]`.
+//! Backs up and restores the data that an apply deletes. The *quarantine* is the directory for these backups:
+//! `QUARANTINE/PLAN/LOG-DIR/PARTITION-DIR/FILE~INODE-MTIME[~FROM-TO]`.
 //!
 //! A backup's name has the original's inode and modification time, so that a rerun finds the backups of a killed run.
 //! *Regenerable* bytes are those that Kafka can rebuild, such as an index. If they are all zeros, they are not stored,
@@ -13,12 +14,12 @@ use std::path::{Path, PathBuf};
 use crate::disk::{DiskAction, DiskError, Ownership, Storage, files, if_exists};
 use crate::engine::EngineError;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::engine::read::file_bytes::{hash_range, hole_at_end, is_zeros};
-use crate::engine::read::file_metadata::{file_owner, ownership};
+use crate::engine::read::file_bytes::{hash_range, is_zeros, trailing_hole_bytes};
+use crate::engine::read::file_metadata::{decode_owner, encode_owner};
 use crate::plan::{FileStamp, Quarantine, SavedFile};
 
 /// Hard-linked files above this size are not hashed, because the link keeps the original bytes.
-const MAX_HASHED_LINK: u64 = 64 << 20;
+const MAX_HASHED_LINK_BYTES: u64 = 64 << 20;
 
 /// The start of the second name of a file with bad sectors.
 const ORIGINAL_PREFIX: &str = ".krescue-original-";
@@ -27,13 +28,13 @@ const ORIGINAL_PREFIX: &str = ".krescue-original-";
 #[derive(Debug, Clone, Copy)]
 pub(in crate::engine) struct RemovedRange<'a> {
     pub(in crate::engine) path: &'a Path,
-    /// The file's stamp before the step.
+    /// The file's name, inode, length and modification time before the step.
     pub(in crate::engine) stamp: &'a FileStamp,
     pub(in crate::engine) from: u64,
     /// The end of the range (exclusive). It is before the end of the file for the second of two truncations.
     pub(in crate::engine) until: u64,
     /// Whether the file is modified in place, which would also modify a hard link to it.
-    pub(in crate::engine) in_place: bool,
+    pub(in crate::engine) is_modified_in_place: bool,
     /// Whether the bytes are irreplaceable or regenerable.
     pub(in crate::engine) quarantine: Quarantine,
 }
@@ -45,19 +46,19 @@ impl RemovedRange<'_> {
 
     /// Returns the record of the whole file, still without a backup. It takes its owner from the file `model`.
     fn saved_file(&self, model: &Path) -> Result<SavedFile, DiskError> {
-        let owner = file_owner(&Ownership::of(model).map_err(DiskError::of(DiskAction::Stat, model))?);
+        let owner = encode_owner(&Ownership::of(model).map_err(DiskError::of(DiskAction::Stat, model))?);
         Ok(SavedFile { path: None, len: self.stamp.len, hole: 0, sha256: None, mtime_ns: self.stamp.mtime_ns, owner })
     }
 
     fn can_be_linked(&self) -> bool {
-        !self.in_place && self.is_whole()
+        !self.is_modified_in_place && self.is_whole()
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::engine) struct RangeBackup {
     /// The record that an undo needs; `None` without a quarantine.
-    pub(in crate::engine) file: Option<SavedFile>,
+    pub(in crate::engine) saved_file: Option<SavedFile>,
     /// The path of the backup; `None` without a quarantine, and for regenerable zeros.
     pub(in crate::engine) path: Option<PathBuf>,
     /// The SHA-256 of the range in lower-case hex. It is `None` for regenerable zeros, for a large hard-linked file,
@@ -72,7 +73,7 @@ enum BackupMethod {
     /// The range is all zeros and is stored as a sparse file.
     Hole,
     /// The range is the zeros at the end of a preallocated index. Only its length is recorded.
-    Nothing,
+    LengthOnly,
 }
 
 /// The quarantine of one apply. Without a root, removed bytes are only hashed.
@@ -86,122 +87,120 @@ pub(in crate::engine) struct QuarantineDir<'a> {
 impl QuarantineDir<'_> {
     /// Backs up a range as a hard link, a copy, or only a length if it is all zeros. A copy is hashed on both sides, to
     /// catch a faulty disk. The backup is durable only after the quarantine's volume is synced.
-    pub(in crate::engine) fn back_up(&self, cut: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
-        if !cut.in_place && cut.path.is_symlink() {
-            return self.back_up_link(cut);
+    pub(in crate::engine) fn back_up(&self, range: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
+        if !range.is_modified_in_place && range.path.is_symlink() {
+            return self.back_up_symlink(range);
         }
-        let hash_until = |until| hash_range(self.storage, cut.path, cut.from, until);
+        let hash_until = |until| hash_range(self.storage, range.path, range.from, until);
         let Some(root) = self.root else {
-            return Ok(RangeBackup { file: None, path: None, sha256: Some(hash_until(cut.until)?) });
+            return Ok(RangeBackup { saved_file: None, path: None, sha256: Some(hash_until(range.until)?) });
         };
-        let target = backup_path(root, cut);
-        let len = cut.until.saturating_sub(cut.from);
-        let zeros = !cut.can_be_linked() && is_zeros(self.storage, cut.path, cut.from, cut.until)?;
+        let target = backup_path(root, range);
+        let len = range.until.saturating_sub(range.from);
+        let is_all_zeros = !range.can_be_linked() && is_zeros(self.storage, range.path, range.from, range.until)?;
         // The active segment's indexes are preallocated with 10 MiB each, and so is its log with `log.preallocate`.
-        let hole = if !zeros && (cut.in_place || cut.quarantine == Quarantine::Regenerable) {
-            hole_at_end(self.storage, cut.path, cut.until)?.min(len)
+        let may_be_preallocated = range.is_modified_in_place || range.quarantine == Quarantine::Regenerable;
+        let hole = if may_be_preallocated && !is_all_zeros {
+            trailing_hole_bytes(self.storage, range.path, range.until)?.min(len)
         } else {
             0
         };
-        let hash = || hash_until(cut.until - hole);
-        let taken = match self.storage.stat(&target) {
-            Ok(stat) if stat.len != len => self.link_or_copy(cut, zeros, hole, &target)?,
-            Ok(stat) if stat.inode == cut.stamp.inode && !cut.in_place => BackupMethod::Linked,
-            Ok(_) => BackupMethod::Copied,
-            Err(_) => self.link_or_copy(cut, zeros, hole, &target)?,
+        // An earlier run may have made the backup already.
+        let method = match self.storage.stat(&target) {
+            Ok(stat) if stat.len == len && stat.inode == range.stamp.inode && !range.is_modified_in_place => {
+                BackupMethod::Linked
+            }
+            Ok(stat) if stat.len == len => BackupMethod::Copied,
+            _ => self.link_or_copy(range, is_all_zeros, hole, &target)?,
         };
-        let sha256 = match taken {
-            BackupMethod::Nothing => None,
-            BackupMethod::Linked if len > MAX_HASHED_LINK => None,
-            BackupMethod::Linked | BackupMethod::Hole => Some(hash()?),
+        let data_hash = match method {
+            BackupMethod::LengthOnly => None,
+            BackupMethod::Linked if len > MAX_HASHED_LINK_BYTES => None,
+            BackupMethod::Linked | BackupMethod::Hole => Some(hash_until(range.until - hole)?),
             BackupMethod::Copied => {
-                let hash = hash()?;
+                let hash = hash_until(range.until - hole)?;
                 if hash_range(self.storage, &target, 0, len - hole)? != hash {
-                    let text = "the disk returned different bytes on a second read";
-                    let error = std::io::Error::other(text);
-                    return Err(DiskError::new(DiskAction::Copy, cut.path, error).at(cut.from));
+                    let error = std::io::Error::other("the disk returned different bytes on a second read");
+                    return Err(DiskError::new(DiskAction::Copy, range.path, error).at(range.from));
                 }
                 Some(hash)
             }
         };
-        let saved = cut.saved_file(cut.path)?;
-        tracing::debug!(target: "engine", path = ?cut.path, from = cut.from, len, method = ?taken, "Backed up a range");
-        let is_zeros = matches!(taken, BackupMethod::Nothing | BackupMethod::Hole);
-        Ok(RangeBackup {
-            file: Some(SavedFile {
-                path: (!is_zeros).then(|| target.clone()),
-                len,
-                hole,
-                sha256: if is_zeros { None } else { sha256.clone() },
-                ..saved
-            }),
-            path: (taken != BackupMethod::Nothing).then_some(target),
-            sha256: match cut.quarantine {
-                _ if hole == 0 => sha256,
-                Quarantine::Keep => Some(hash_until(cut.until)?),
-                Quarantine::Regenerable => None,
-            },
-        })
+        let mut file = SavedFile { len, hole, ..range.saved_file(range.path)? };
+        tracing::debug!(target: "engine", path = ?range.path, from = range.from, len, ?method, "Backed up a range");
+        // An undo restores zeros from their length alone.
+        if matches!(method, BackupMethod::Linked | BackupMethod::Copied) {
+            file.path = Some(target.clone());
+            file.sha256.clone_from(&data_hash);
+        }
+        // The audit log gets the hash of the whole range, with the hole at its end.
+        let sha256 = match range.quarantine {
+            _ if hole == 0 => data_hash,
+            Quarantine::Keep => Some(hash_until(range.until)?),
+            Quarantine::Regenerable => None,
+        };
+        Ok(RangeBackup { saved_file: Some(file), path: (method != BackupMethod::LengthOnly).then_some(target), sha256 })
     }
 
-    /// Keeps a link that is deleted or replaced. Its target stays where it is, and is not read.
-    fn back_up_link(&self, cut: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
-        let path = self.root.map(|root| backup_path(root, cut));
+    /// Backs up a symbolic link that is deleted or replaced. Its target stays where it is, and is not read.
+    fn back_up_symlink(&self, range: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
+        let path = self.root.map(|root| backup_path(root, range));
         if let Some(target) = path.as_ref().filter(|target| !target.is_symlink()) {
             self.storage.create_dir(target.parent().unwrap_or(target))?;
-            files::copy_link(cut.path, target).map_err(DiskError::of(DiskAction::Copy, cut.path))?;
+            files::copy_link(range.path, target).map_err(DiskError::of(DiskAction::Copy, range.path))?;
         }
-        let dir = cut.path.parent().unwrap_or(cut.path);
-        let file = SavedFile { path: path.clone(), len: cut.until, ..cut.saved_file(dir)? };
-        Ok(RangeBackup { file: self.root.map(|_| file), path, sha256: None })
+        let dir = range.path.parent().unwrap_or(range.path);
+        let file = SavedFile { path: path.clone(), len: range.until, ..range.saved_file(dir)? };
+        Ok(RangeBackup { saved_file: self.root.map(|_| file), path, sha256: None })
     }
 
-    /// Hard-links a whole file, or copies the range. Zeros take no space.
+    /// Hard-links a whole file, or copies the range. Zeros take no space, nor do the last `hole` bytes.
     fn link_or_copy(
         &self,
-        cut: RemovedRange<'_>,
-        zeros: bool,
+        range: RemovedRange<'_>,
+        is_all_zeros: bool,
         hole: u64,
         target: &Path,
     ) -> Result<BackupMethod, DiskError> {
-        let len = cut.until.saturating_sub(cut.from);
-        if zeros && cut.quarantine == Quarantine::Regenerable {
-            return Ok(BackupMethod::Nothing);
+        let len = range.until.saturating_sub(range.from);
+        if is_all_zeros && range.quarantine == Quarantine::Regenerable {
+            return Ok(BackupMethod::LengthOnly);
         }
         if let Some(parent) = target.parent() {
             self.storage.create_dir(parent)?;
         }
         // If the link fails (another file system, or no link support), copy instead.
-        if cut.can_be_linked() && self.storage.link(cut.path, target).is_ok() {
+        if range.can_be_linked() && self.storage.link(range.path, target).is_ok() {
             return Ok(BackupMethod::Linked);
         }
         let temp = with_suffix(target, TEMP_SUFFIX);
-        let (taken, hole) = if zeros { (BackupMethod::Hole, len) } else { (BackupMethod::Copied, hole) };
-        let copied = copy(self.storage, cut.path, cut.from, len, hole, &temp);
-        if copied.is_err() {
+        let (method, hole) = if is_all_zeros { (BackupMethod::Hole, len) } else { (BackupMethod::Copied, hole) };
+        if let Err(error) = copy(self.storage, range.path, range.from, len, hole, &temp) {
             // Do not leave a partial copy on a volume that may be full.
             let _ = self.storage.remove(&temp);
+            return Err(error);
         }
-        copied?;
         self.storage.sync_file(&temp)?;
         self.storage.rename(&temp, target)?;
-        Ok(taken)
+        Ok(method)
     }
 
     /// Backs up a range of a file in `log_dir`. If the file has a bad sector and is replaced whole, it is kept instead.
-    pub(in crate::engine) fn back_up_or_keep(
+    pub(in crate::engine) fn back_up_or_keep_original(
         &self,
-        cut: RemovedRange<'_>,
+        range: RemovedRange<'_>,
         log_dir: &Path,
     ) -> Result<RangeBackup, DiskError> {
-        match self.back_up(cut) {
-            Err(error) if !cut.in_place && self.is_lasting(&error, cut.path) => self.keep(cut, log_dir),
+        match self.back_up(range) {
+            Err(error) if !range.is_modified_in_place && self.is_still_bad(&error, range.path) => {
+                self.keep_original(range, log_dir)
+            }
             backup => backup,
         }
     }
 
     /// Checks whether `error` is a bad sector of `path` that a second read finds too.
-    fn is_lasting(&self, error: &DiskError, path: &Path) -> bool {
+    fn is_still_bad(&self, error: &DiskError, path: &Path) -> bool {
         let position = error.position.map_or(0, |position| position.0);
         error.is_bad_sector()
             && error.path == path
@@ -209,14 +208,14 @@ impl QuarantineDir<'_> {
     }
 
     /// Gives a file with bad sectors a second name at the top of `log_dir`, and returns that as its backup.
-    fn keep(&self, cut: RemovedRange<'_>, log_dir: &Path) -> Result<RangeBackup, DiskError> {
-        let stamp = cut.stamp;
+    fn keep_original(&self, range: RemovedRange<'_>, log_dir: &Path) -> Result<RangeBackup, DiskError> {
+        let stamp = range.stamp;
         let path: PathBuf = log_dir.join(format!("{ORIGINAL_PREFIX}{}-{}", stamp.inode, stamp.name));
         if !self.storage.stat(&path).is_ok_and(|stat| stat.inode == stamp.inode) {
-            self.storage.link(cut.path, &path)?;
+            self.storage.link(range.path, &path)?;
         }
-        let file = SavedFile { path: Some(path.clone()), ..cut.saved_file(cut.path)? };
-        Ok(RangeBackup { file: self.root.map(|_| file), path: Some(path), sha256: None })
+        let file = SavedFile { path: Some(path.clone()), ..range.saved_file(range.path)? };
+        Ok(RangeBackup { saved_file: self.root.map(|_| file), path: Some(path), sha256: None })
     }
 }
 
@@ -232,69 +231,66 @@ fn copy(storage: &dyn Storage, from: &Path, position: u64, len: u64, hole: u64, 
 /// Restores a backup to a temporary path with its old owner, mode and modification time. The caller renames it.
 pub(in crate::engine) fn restore_to_temp(
     storage: &dyn Storage,
-    kept: &SavedFile,
+    backup: &SavedFile,
     temp: &Path,
 ) -> Result<(), EngineError> {
     // Remove the file of a killed run first, because a link would not replace it.
     if_exists(storage.remove(temp))?;
-    let owner = ownership(&kept.owner);
-    let Some(source) = &kept.path else {
+    let owner = decode_owner(&backup.owner);
+    let Some(source) = &backup.path else {
         storage.write_file(temp, b"", &owner)?;
-        storage.set_len(temp, kept.len)?;
-        return Ok(storage.set_mtime(temp, kept.mtime_ns)?);
+        storage.set_len(temp, backup.len)?;
+        return Ok(storage.set_mtime(temp, backup.mtime_ns)?);
     };
-    if is_link(kept) {
+    if is_symlink_backup(backup) {
         return Ok(files::copy_link(source, temp).map_err(DiskError::of(DiskAction::Copy, source))?);
     }
-    verify_backup(storage, kept)?;
+    verify_backup(storage, backup)?;
     let stat = storage.stat(source)?;
-    let is_itself =
-        stat.mtime_ns == kept.mtime_ns && (stat.uid, stat.gid, stat.mode) == (owner.uid, owner.gid, owner.mode);
-    if is_itself && storage.link(source, temp).is_ok() {
+    // A link would share these attributes with the backup, so it works only if they are the original's.
+    let has_old_attributes =
+        stat.mtime_ns == backup.mtime_ns && stat.uid == owner.uid && stat.gid == owner.gid && stat.mode == owner.mode;
+    if has_old_attributes && storage.link(source, temp).is_ok() {
         return Ok(());
     }
-    copy(storage, source, 0, kept.len, kept.hole, temp)?;
+    copy(storage, source, 0, backup.len, backup.hole, temp)?;
     storage.set_owner(temp, &owner)?;
-    Ok(storage.set_mtime(temp, kept.mtime_ns)?)
+    Ok(storage.set_mtime(temp, backup.mtime_ns)?)
 }
 
-fn is_link(kept: &SavedFile) -> bool {
-    kept.sha256.is_none() && kept.path.as_ref().is_some_and(|path| path.is_symlink())
+fn is_symlink_backup(backup: &SavedFile) -> bool {
+    backup.sha256.is_none() && backup.path.as_ref().is_some_and(|path| path.is_symlink())
 }
 
-/// Verifies the length and the hash of a backup.
-pub(in crate::engine) fn verify_backup(storage: &dyn Storage, kept: &SavedFile) -> Result<(), EngineError> {
-    if is_link(kept) {
+pub(in crate::engine) fn verify_backup(storage: &dyn Storage, backup: &SavedFile) -> Result<(), EngineError> {
+    if is_symlink_backup(backup) {
         return Ok(());
     }
-    let Some(path) = &kept.path else {
-        return Ok(());
-    };
+    let Some(path) = &backup.path else { return Ok(()) };
     let len = storage.stat(path)?.len;
-    if len != kept.len {
-        let cause = format!("it has {len} bytes, not {}", kept.len);
+    if len != backup.len {
+        let cause = format!("it has {len} bytes, not {}", backup.len);
         return Err(EngineError::damaged(path, &cause));
     }
-    let hashed = len.saturating_sub(kept.hole);
-    if let Some(sha256) = &kept.sha256
-        && (hash_range(storage, path, 0, hashed)? != *sha256 || kept.hole > 0 && !is_zeros(storage, path, hashed, len)?)
-    {
-        return Err(EngineError::damaged(path, "its content does not match its hash"));
-    }
-    Ok(())
+    let Some(sha256) = &backup.sha256 else { return Ok(()) };
+    // The hash leaves out the hole at the end.
+    let data_len = len.saturating_sub(backup.hole);
+    let is_intact = hash_range(storage, path, 0, data_len)? == *sha256
+        && (backup.hole == 0 || is_zeros(storage, path, data_len, len)?);
+    if is_intact { Ok(()) } else { Err(EngineError::damaged(path, "its content does not match its hash")) }
 }
 
-fn backup_path(root: &Path, cut: RemovedRange<'_>) -> PathBuf {
+fn backup_path(root: &Path, range: RemovedRange<'_>) -> PathBuf {
     let mut path = root.to_owned();
     // The quarantine mirrors the absolute path of the original.
-    let parent = cut.path.parent().unwrap_or(Path::new(""));
+    let parent = range.path.parent().unwrap_or(Path::new(""));
     path.extend(parent.components().filter_map(|part| match part {
         std::path::Component::Normal(name) => Some(name),
         _ => None,
     }));
-    let stamp = cut.stamp;
-    let state = format!("{}~{}-{}", stamp.name, stamp.inode, stamp.mtime_ns);
-    path.push(if cut.is_whole() { state } else { format!("{state}~{}-{}", cut.from, cut.until) });
+    let stamp = range.stamp;
+    let name = format!("{}~{}-{}", stamp.name, stamp.inode, stamp.mtime_ns);
+    path.push(if range.is_whole() { name } else { format!("{name}~{}-{}", range.from, range.until) });
     path
 }
 
@@ -305,7 +301,7 @@ pub(in crate::engine) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 }
 
 /// Checks whether `path` is the second name of a file with bad sectors.
-pub(in crate::engine) fn is_original(path: &Path) -> bool {
+pub(in crate::engine) fn is_kept_original(path: &Path) -> bool {
     path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(ORIGINAL_PREFIX))
 }
 
@@ -338,10 +334,10 @@ mod tests {
             stamp: &stamp,
             from,
             until: stamp.len,
-            in_place: from > 0,
+            is_modified_in_place: from > 0,
             quarantine: Quarantine::Keep,
         };
-        let path_of = |kept: &RangeBackup| kept.file.as_ref().unwrap().path.clone().unwrap();
+        let path_of = |kept: &RangeBackup| kept.saved_file.as_ref().unwrap().path.clone().unwrap();
         let tail = quarantine.back_up(cut(5)).unwrap();
         assert_eq!(std::fs::read(path_of(&tail)).unwrap(), b"and bad");
         assert_eq!(tail.sha256, Some(sha256(b"and bad")));
@@ -356,7 +352,7 @@ mod tests {
         assert_eq!(quarantine.back_up(cut(0)).unwrap(), whole);
         let none = QuarantineDir { storage: &RealStorage, root: None };
         let kept = none.back_up(cut(5)).unwrap();
-        assert_eq!((kept.file, kept.sha256), (None, tail.sha256));
+        assert_eq!((kept.saved_file, kept.sha256), (None, tail.sha256));
     }
 
     #[test]
@@ -372,26 +368,26 @@ mod tests {
         let stamp = stamp_of(&path);
         let root = dir.path().join("quarantine");
         let quarantine = QuarantineDir { storage: &RealStorage, root: Some(&root) };
-        let cut = |from, in_place| RemovedRange {
+        let cut = |from, is_modified_in_place| RemovedRange {
             path: &path,
             stamp: &stamp,
             from,
             until: stamp.len,
-            in_place,
+            is_modified_in_place,
             quarantine: Quarantine::Regenerable,
         };
-        let zeros = quarantine.back_up(cut(64, true)).unwrap().file.unwrap();
+        let zeros = quarantine.back_up(cut(64, true)).unwrap().saved_file.unwrap();
         assert_eq!((zeros.path, zeros.len), (None, (1 << 20) - 64));
         let hole = quarantine.back_up(RemovedRange { quarantine: Quarantine::Keep, ..cut(64, true) });
         let hole = hole.unwrap();
-        assert_eq!(hole.file.unwrap().path, None);
+        assert_eq!(hole.saved_file.unwrap().path, None);
         let found = RealStorage.stat(&hole.path.unwrap()).unwrap();
         assert_eq!((found.len, found.allocated), ((1 << 20) - 64, 0));
-        for in_place in [false, true] {
-            let mut kept = quarantine.back_up(cut(0, in_place)).unwrap().file.unwrap();
+        for is_modified_in_place in [false, true] {
+            let mut kept = quarantine.back_up(cut(0, is_modified_in_place)).unwrap().saved_file.unwrap();
             let place = RealStorage.stat(kept.path.as_ref().unwrap()).unwrap();
             assert!(kept.hole > 1 << 19 && place.allocated < 1 << 19);
-            if in_place {
+            if is_modified_in_place {
                 // A copy on another file system.
                 let copy = dir.path().join("copy");
                 std::fs::copy(kept.path.unwrap(), &copy).unwrap();
@@ -402,8 +398,8 @@ mod tests {
             let found = RealStorage.stat(&back).unwrap();
             assert_eq!(std::fs::read(&back).unwrap(), std::fs::read(&path).unwrap());
             assert_eq!((found.mode, found.mtime_ns), (0o640, stamp.mtime_ns));
-            assert_eq!(found.inode == stamp.inode, !in_place);
-            if in_place {
+            assert_eq!(found.inode == stamp.inode, !is_modified_in_place);
+            if is_modified_in_place {
                 // Damage once in the entries and once in the hole.
                 for at in [0, 1 << 19] {
                     let mut bytes = std::fs::read(&path).unwrap();

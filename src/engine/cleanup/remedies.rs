@@ -1,18 +1,15 @@
-//! Adds to a cleanup's plan the remedies that take more than stale files and old segments: a compaction, a whole
-//! replica, files that are not Kafka's, krescue's own backups, and moves.
-//!
-//! A *remedy* is one way to free space. A `Selection` lists the possible remedies, and those that were chosen are
-//! *marked*.
+//! Adds to a cleanup's plan the *remedies* (ways to free space) that take more than stale files and old segments: a
+//! compaction, a whole replica, files that are not Kafka's, krescue's own backups, and moves.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::partition::{CleanupLog, add_deletion, is_regular_file};
+use super::partition::{ListedSubDir, add_deletion, is_regular_file};
 use super::{CleanupFiles, CleanupSpec, PartitionOnDisk};
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage};
 use crate::engine::EngineError;
 use crate::engine::compaction::{CompactionReader, ReadBounds, ReadGoal, estimate_compaction};
-use crate::engine::read::file_metadata::{stamp, stamps_of};
+use crate::engine::read::file_metadata::{file_stamp, stamps_of};
 use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, SegmentLimits, Severity, UsageKind};
 use crate::plan::cleanup::{
@@ -25,33 +22,30 @@ use crate::plan::{
 };
 use crate::terms::Order;
 
-/// Adds the marked remedies of a log dir to its plan. Those outside the partitions belong to the first log dir on the volume.
+/// Adds the chosen remedies to a log dir's plan. Those outside any partition go to the volume's first log dir.
 pub(in crate::engine) fn add_remedies(
     storage: &dyn Storage,
     spec: &CleanupSpec,
     plan: &mut LogDirPlan,
-    logs: &[CleanupLog],
+    logs: &[ListedSubDir],
     selection: &Selection,
 ) -> Result<(), EngineError> {
-    let is_first = spec.on.first() == Some(&plan.path);
+    let is_first_on_volume = spec.on.first() == Some(&plan.path);
     for remedy in selection.marked() {
         match &remedy.action {
             RemedyAction::Replica { partition, log_dir, leader, .. } if *log_dir == plan.path => {
-                let name = partition.to_string();
-                let planned = plan.partitions.iter_mut().find(|log| log.dir_name == name);
-                if let Some((planned, log)) = planned.zip(logs.iter().find(|log| log.name == name)) {
+                if let Some((planned, log)) = find_partition(plan, logs, &partition.to_string()) {
                     drop_replica(spec, planned, log, *leader);
                 }
             }
             RemedyAction::Compact { partition, log_dir, compaction, .. } if *log_dir == plan.path => {
-                let name = partition.to_string();
-                let planned = plan.partitions.iter_mut().find(|log| log.dir_name == name);
-                if let Some((planned, log)) = planned.zip(logs.iter().find(|log| log.name == name)) {
+                if let Some((planned, log)) = find_partition(plan, logs, &partition.to_string()) {
                     add_compaction(planned, log, compaction);
                 }
             }
-            RemedyAction::Files { dir, names, .. } if is_first => {
-                let planned = outside(plan, dir, UsageKind::Foreign, remedy.freed);
+            RemedyAction::Files { dir, names, .. } if is_first_on_volume => {
+                let planned = plan_of_outside_dir(plan, dir, UsageKind::Foreign, remedy.freed);
+                // These files may be another program's data, so the plan records the loss as unknown.
                 if remedy.is_unrecognized() {
                     planned.mark_unrecognized();
                 }
@@ -59,14 +53,14 @@ pub(in crate::engine) fn add_remedies(
                     let stat = storage.stat(&dir.join(name))?;
                     let action = StepAction::Remove { len: stat.len };
                     let reason = "not Kafka's, and selected by the operator";
-                    planned.stamps.push(stamp(name, &stat));
+                    planned.stamps.push(file_stamp(name, &stat));
                     planned.steps.push(Step::new(name, action, spec.backup_rule(Quarantine::Keep), reason));
                 }
             }
-            RemedyAction::Backup { plan: hash, dir, .. } if is_first => {
+            RemedyAction::Backup { plan: hash, dir, .. } if is_first_on_volume => {
                 let purge =
                     Step::new(hash, StepAction::RemoveDir, Quarantine::Regenerable, "the backup of an applied plan");
-                outside(plan, dir, UsageKind::Own, remedy.freed).steps.push(purge);
+                plan_of_outside_dir(plan, dir, UsageKind::Own, remedy.freed).steps.push(purge);
             }
             _ => {}
         }
@@ -75,12 +69,21 @@ pub(in crate::engine) fn add_remedies(
     Ok(())
 }
 
-/// Returns the plan of a directory outside the partitions, with `freed` added to what it frees.
-fn outside<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64) -> &'a mut PartitionPlan {
+fn find_partition<'a>(
+    plan: &'a mut LogDirPlan,
+    logs: &'a [ListedSubDir],
+    name: &str,
+) -> Option<(&'a mut PartitionPlan, &'a ListedSubDir)> {
+    plan.partitions.iter_mut().find(|log| log.dir_name == name).zip(logs.iter().find(|log| log.name == name))
+}
+
+/// Returns the plan of a directory outside the partitions, with `freed` added to what it frees. Such a directory is
+/// stored as a `PartitionPlan` without a partition, and its files count as stale files (`Leftover`) of this `kind`.
+fn plan_of_outside_dir<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64) -> &'a mut PartitionPlan {
     let name = outside_name(dir);
-    let known = plan.partitions.extract_if(.., |log| log.dir_name == name).next();
-    let nothing = Verdict::Delete(DeletionTotals::lossless(DeletionCost::Leftover(kind), 0));
-    let mut planned = known.unwrap_or_else(|| PartitionPlan::of(name, None, nothing));
+    let existing = plan.partitions.extract_if(.., |log| log.dir_name == name).next();
+    let empty_deletion = Verdict::Delete(DeletionTotals::lossless(DeletionCost::Leftover(kind), 0));
+    let mut planned = existing.unwrap_or_else(|| PartitionPlan::of(name, None, empty_deletion));
     if let Verdict::Delete(deletion) = &mut planned.verdict {
         deletion.freed += freed;
     }
@@ -88,49 +91,52 @@ fn outside<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64
 }
 
 /// Returns the steps that empty a replica, or `None` if one of its entries cannot be removed.
-fn replica_steps(log: &CleanupLog) -> Option<Vec<Step>> {
+fn replica_removal_steps(log: &ListedSubDir) -> Option<Vec<Step>> {
     let files = log.files();
-    if log.error.is_some() || !files.iter().all(is_regular_file) {
+    if log.listing_error.is_some() || !files.iter().all(is_regular_file) {
         return None;
     }
     let entry = |stamp| DirEntry { kind: EntryKind::File, stamp };
     let listing: Vec<_> = stamps_of(&files).into_iter().map(entry).collect();
-    Some(emptying_steps(&listing, false))
+    let drops_topic_id = false;
+    Some(emptying_steps(&listing, drops_topic_id))
 }
 
 impl PartitionOnDisk<'_> {
     /// Returns the disk space that emptying the replica frees; `None` if it has an entry that cannot be removed.
-    pub(crate) fn removable(&self) -> Option<u64> {
-        removable_bytes(self.log)
+    pub(crate) fn removable_bytes(&self) -> Option<u64> {
+        removable_bytes(self.listing)
     }
 
-    /// Checks whether an interrupted compaction has left a segment's records in the state dir.
-    pub(crate) fn is_guarded(&self) -> bool {
-        self.log.files().iter().any(|file| guarded_segment(&file.name).is_some())
+    /// Checks whether an interrupted compaction has left a segment's records in the state dir. A *guard* file in the
+    /// partition dir then names that segment, and keeps Kafka from starting without it.
+    pub(crate) fn has_unfinished_compaction(&self) -> bool {
+        self.listing.files().iter().any(|file| guarded_segment(&file.name).is_some())
     }
 }
 
-fn removable_bytes(log: &CleanupLog) -> Option<u64> {
-    let removed: BTreeSet<String> = replica_steps(log)?.into_iter().map(|step| step.file).collect();
+fn removable_bytes(log: &ListedSubDir) -> Option<u64> {
+    let removed: BTreeSet<String> = replica_removal_steps(log)?.into_iter().map(|step| step.file).collect();
     let files = log.files().into_iter().filter(|file| removed.contains(&file.name));
     Some(files.map(|file| file.stat.allocated).sum())
 }
 
 /// Plans the deletion of a whole replica, which Kafka then fetches again from broker `leader`.
-fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, leader: i32) {
-    let Some((steps, freed)) = replica_steps(log).zip(removable_bytes(log)) else {
+fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &ListedSubDir, leader: i32) {
+    let Some((steps, freed)) = replica_removal_steps(log).zip(removable_bytes(log)) else {
         return;
     };
-    let reworded = |step: Step| Step {
+    let for_cleanup = |step: Step| Step {
         quarantine: spec.backup_rule(step.quarantine),
         reason: "Kafka fetches the replica again".to_owned(),
         ..step
     };
-    plan.steps = steps.into_iter().map(reworded).collect();
+    plan.steps = steps.into_iter().map(for_cleanup).collect();
     plan.stamps = stamps_of(&log.files());
     plan.verdict = Verdict::Delete(DeletionTotals {
         lost_bytes: log.segments.iter().map(|(_, len)| len).sum(),
         lost_offsets: None,
+        // `Stray` is the cost of any whole replica. This one differs from a real stray in that its directory stays.
         ..DeletionTotals::lossless(DeletionCost::Stray, freed)
     });
     let text = format!(
@@ -141,7 +147,8 @@ fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, 
     plan.findings.push(Finding::new(FindingCode::OtherReplicas, Severity::Warning, text).next(next));
 }
 
-/// Adds the moves of a plan for the same log dirs to a cleanup.
+/// Adds the moves of a plan for the same log dirs to a cleanup. A log dir's `arrival` and `departure` are the
+/// checkpoint files that it gets as the destination and as the source of a move.
 pub(crate) fn add_moves(cleanup: &mut RecoveryPlan, moves: RecoveryPlan) {
     for moved in moves.log_dirs {
         let Some(dir) = cleanup.log_dirs.iter_mut().find(|dir| dir.path == moved.path) else {
@@ -150,7 +157,8 @@ pub(crate) fn add_moves(cleanup: &mut RecoveryPlan, moves: RecoveryPlan) {
         let logs = moved.partitions.into_iter().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
         let mut departure = moved.departure;
         for log in logs {
-            // Both plans rewrite the log start offsets, so one file gets both changes.
+            // Both plans would rewrite `log-start-offset-checkpoint`. So only the cleanup does, and it leaves out the
+            // moved partition.
             if let (Some(starts), Some(departure)) = (&mut dir.log_starts, &mut departure) {
                 starts.retain(|start| log.topic_partition.as_ref() != Some(&start.topic_partition));
                 departure.log_starts = None;
@@ -160,27 +168,28 @@ pub(crate) fn add_moves(cleanup: &mut RecoveryPlan, moves: RecoveryPlan) {
                 *planned = log;
             }
         }
-        (dir.arrival, dir.departure) = (moved.arrival, departure);
+        dir.arrival = moved.arrival;
+        dir.departure = departure;
         dir.removes_marker = moved.removes_marker;
     }
 }
 
 impl CleanupFiles {
-    /// Reads the keys of a partition. The error is a clause that says why it cannot be compacted.
-    pub(crate) fn compaction(
+    /// Reads a partition's keys and returns its compaction. The error is a clause that says why there can be none.
+    pub(crate) fn plan_compaction(
         &self,
         storage: &dyn Storage,
-        pace: &ReadRateLimiter,
+        rate_limit: &ReadRateLimiter,
         partition: &PartitionOnDisk<'_>,
         bounds: ReadBounds,
         goal: ReadGoal,
         limits: SegmentLimits,
     ) -> Result<Compaction, String> {
-        let dir = partition.log_dir.join(&partition.log.name);
-        if let Some(error) = &partition.log.error {
+        let dir = partition.log_dir.join(&partition.listing.name);
+        if let Some(error) = &partition.listing.listing_error {
             return Err(error.clone());
         }
-        for file in &partition.log.files() {
+        for file in &partition.listing.files() {
             match PartitionFile::parse(&file.name) {
                 PartitionFile::Swap { .. } => return Err("a .swap file needs a recovery first".to_owned()),
                 PartitionFile::Segment { .. } if !is_regular_file(file) => {
@@ -189,18 +198,19 @@ impl CleanupFiles {
                 _ => {}
             }
         }
-        if self.held.holds_segments_of(&dir) {
+        if self.held_space.has_held_segments(&dir) {
             return Err("a link, a snapshot or a process keeps its segments in use".to_owned());
         }
-        let options = ReadOptions { pace, ..ReadOptions::unlimited(false) };
-        let reader = CompactionReader { storage, dir: &dir, options, is_wanted: &|| !pace.is_stopped() };
+        let options = ReadOptions { pace: rate_limit, ..ReadOptions::unlimited(false) };
+        let reader = CompactionReader { storage, dir: &dir, options, is_wanted: &|| !rate_limit.is_stopped() };
         estimate_compaction(&reader, bounds, goal, limits).map_err(|error| error.to_string())
     }
 }
 
 /// Adds `compaction` to the plan of a partition, after the deletion of its stale files.
-fn add_compaction(plan: &mut PartitionPlan, log: &CleanupLog, compaction: &Compaction) {
+fn add_compaction(plan: &mut PartitionPlan, log: &ListedSubDir, compaction: &Compaction) {
     let files = log.files();
+    // The first steps bring back the segments that an interrupted compaction has left in the state dir.
     plan.steps.extend(files.iter().filter_map(|file| guarded_segment(&file.name)).map(finishing_step));
     plan.steps.extend(compaction.rewrites.iter().map(SegmentRewrite::step));
     plan.stamps = stamps_of(&files);
@@ -210,10 +220,12 @@ fn add_compaction(plan: &mut PartitionPlan, log: &CleanupLog, compaction: &Compa
         compact: true,
         ..plan.config
     };
+    // The plan stores the compaction's end offset as this segment's `next_offset`. The apply reads keys up to it.
     if !compaction.rewrites.is_empty()
         && let Some(last) = plan.segments.iter_mut().rfind(|segment| segment.base_offset < compaction.end)
     {
         last.next_offset = Some(compaction.end);
     }
+    // A compaction has the risk of `PastRetention`, because it removes only what Kafka would remove too.
     add_deletion(plan, DeletionTotals::lossless(DeletionCost::PastRetention, compaction.freed()));
 }

@@ -50,7 +50,7 @@ pub(in crate::engine) struct LogFile {
     /// The base offset of the next segment. The active segment has none.
     pub(super) next_base: Option<Offset>,
     pub(in crate::engine) len: u64,
-    pub(in crate::engine) allocated: u64,
+    pub(in crate::engine) allocated_bytes: u64,
 }
 
 impl LogFile {
@@ -59,7 +59,7 @@ impl LogFile {
     }
 
     /// Returns the error for a batch at `position` whose records cannot be decoded.
-    pub(super) fn undecodable(&self, position: u64, error: &RecordError) -> CompactionError {
+    pub(super) fn decode_error(&self, position: u64, error: &RecordError) -> CompactionError {
         match error {
             RecordError::Decompress(DecompressError::TooLarge { .. }) => {
                 CompactionError::TooLarge { path: self.path.clone(), position }
@@ -68,33 +68,37 @@ impl LogFile {
         }
     }
 
-    pub(super) fn changed(&self) -> CompactionError {
+    pub(super) fn changed_error(&self) -> CompactionError {
         CompactionError::Changed { path: self.path.clone() }
     }
 
-    /// Checks the offsets of a batch, which its checksum does not cover. The batch before it has ended at `previous_end`.
-    fn can_hold(&self, batch: &Batch<'_>, previous_end: Option<Offset>) -> bool {
+    /// Checks the offsets of a batch, which its checksum does not cover. The batch before it ends at `previous_end`.
+    fn has_valid_offsets(&self, batch: &Batch<'_>, previous_end: Option<Offset>) -> bool {
         let header = batch.header();
         let last = header.last_offset();
         let relative = last.0.saturating_sub(self.base_offset.0);
-        (0..=i64::from(i32::MAX)).contains(&relative)
-            && header.base_offset <= last
-            && (0..=i64::from(header.last_offset_delta) + 1).contains(&i64::from(header.records_count))
-            && previous_end.is_none_or(|end| end <= header.base_offset)
-            && self.next_base.is_none_or(|next| last < next)
+        let in_segment = (0..=i64::from(i32::MAX)).contains(&relative) && self.next_base.is_none_or(|next| last < next);
+        let in_order = header.base_offset <= last && previous_end.is_none_or(|end| end <= header.base_offset);
+        let count_fits = (0..=i64::from(header.last_offset_delta) + 1).contains(&i64::from(header.records_count));
+        in_segment && in_order && count_fits
     }
 }
 
-/// What a visitor of batches returns.
-pub(super) type Visited = Result<ControlFlow<()>, CompactionError>;
+pub(super) type VisitResult = Result<ControlFlow<()>, CompactionError>;
 
 impl CompactionReader<'_> {
     /// Returns the segments, oldest first.
     pub(in crate::engine) fn log_files(&self) -> Result<Vec<LogFile>, CompactionError> {
         let log_file = |file: &ListedEntry| {
-            let base_offset = PartitionFile::parse(&file.name).offset_if(FileKind::Log)?;
+            let base_offset = PartitionFile::parse(&file.name).offset_of_kind(FileKind::Log)?;
             let path = self.dir.join(segment_file_name(base_offset, FileKind::Log));
-            Some(LogFile { path, base_offset, next_base: None, len: file.stat.len, allocated: file.stat.allocated })
+            Some(LogFile {
+                path,
+                base_offset,
+                next_base: None,
+                len: file.stat.len,
+                allocated_bytes: file.stat.allocated,
+            })
         };
         let mut files: Vec<LogFile> = self.storage.list(self.dir)?.iter().filter_map(log_file).collect();
         files.order_by_key(|file| file.base_offset);
@@ -107,11 +111,11 @@ impl CompactionReader<'_> {
 
     /// Calls `visit` with each batch from `start` on and its position. Returns the position at which that has ended:
     /// where `visit` broke off, or where no further batch begins.
-    pub(super) fn walk(
+    pub(super) fn for_each_batch(
         &self,
         file: &LogFile,
         start: u64,
-        mut visit: impl FnMut(u64, &Batch<'_>) -> Visited,
+        mut visit: impl FnMut(u64, &Batch<'_>) -> VisitResult,
     ) -> Result<u64, CompactionError> {
         let mut buffer = WindowBuffer::default();
         let mut bytes =
@@ -139,7 +143,7 @@ impl CompactionReader<'_> {
             }
             let (batch, rest) = UncheckedBatch::split_first(window).map_err(|_| file.damaged_at(position))?;
             let batch = batch.check_crc().map_err(|_| file.damaged_at(position))?;
-            if framed.magic != MAGIC || !file.can_hold(&batch, previous_end) {
+            if framed.magic != MAGIC || !file.has_valid_offsets(&batch, previous_end) {
                 return Err(file.damaged_at(position));
             }
             if visit(position, &batch)?.is_break() {
@@ -152,9 +156,9 @@ impl CompactionReader<'_> {
         Ok(position)
     }
 
-    /// Returns the torn batch that a crash has left after `position`, where the intact batches of `file` end. Zeros hold
-    /// nothing, so they are left out. Anything else after the last batch is damage.
-    pub(super) fn torn_tail(&self, file: &LogFile, position: u64) -> Result<Vec<u8>, CompactionError> {
+    /// Returns the torn batch that a crash has left after `position`, where the intact batches of `file` end. Zeros
+    /// hold nothing, so they are left out. Anything else after the last batch is damage.
+    pub(super) fn read_torn_tail(&self, file: &LogFile, position: u64) -> Result<Vec<u8>, CompactionError> {
         if position == file.len {
             return Ok(Vec::new());
         }
@@ -183,6 +187,7 @@ impl CompactionReader<'_> {
         Ok(self.window(&mut bytes, file, position, len)?.to_vec())
     }
 
+    /// Returns at least `needed` bytes from `position` on. Fails if the read was cancelled or the file has shrunk.
     fn window<'b>(
         &self,
         bytes: &'b mut SegmentBytes<'_>,
@@ -195,7 +200,7 @@ impl CompactionReader<'_> {
         }
         let window = bytes.window(position, needed)?;
         if window.len() < needed {
-            return Err(file.changed());
+            return Err(file.changed_error());
         }
         Ok(window)
     }

@@ -6,8 +6,8 @@
 //!
 //! One record with the largest timestamp of each segment stays in any case. For a time, Kafka searches only the first
 //! segment that is new enough, and finds nothing if that segment has its timestamp from an empty batch or from its
-//! modification time. Kafka's cleaner merges such segments away, which takes space. A lower timestamp would let retention
-//! raise the log start offset early.
+//! modification time. Kafka's cleaner merges such segments away, which takes space. A lower timestamp would let
+//! retention raise the log start offset early.
 //!
 //! Nothing here changes a file. `engine::apply::compaction` swaps the new segments in.
 
@@ -17,8 +17,8 @@ mod survey;
 mod survivors;
 
 pub(crate) use batches::{CompactionError, CompactionReader};
-pub(in crate::engine) use estimate::overwritten_heads;
+pub(in crate::engine) use estimate::overwritten_prefix_lens;
 pub(crate) use estimate::{estimate_compaction, read_key_usage};
 pub(in crate::engine) use survey::CompactionSurvey;
 pub(crate) use survey::{ReadBounds, ReadGoal};
-pub(in crate::engine) use survivors::{PieceWriter, Survivors, check_batches};
+pub(in crate::engine) use survivors::{CompactedSegment, PieceWriter, verify_and_index};

@@ -1,5 +1,6 @@
 //! Produces the *survivors* of a segment: the batches that are left once compaction has removed the overwritten and
-//! aborted records, with their new indexes. A `CompactionSurvey` says which records those are.
+//! aborted records, with their new indexes. A `CompactionSurvey` says which records those are. It identifies a data
+//! record by its *number*, which counts them in log order. *Newest* means having the largest timestamp.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -19,7 +20,7 @@ const PIECE_BYTES: usize = 1 << 20;
 
 /// The length and the indexes of a new segment.
 #[derive(Debug, Clone, Default)]
-pub(in crate::engine) struct Survivors {
+pub(in crate::engine) struct CompactedSegment {
     pub(in crate::engine) len: u64,
     pub(in crate::engine) index: Vec<u8>,
     pub(in crate::engine) time_index: Vec<u8>,
@@ -28,6 +29,7 @@ pub(in crate::engine) struct Survivors {
 /// Takes the next piece of a new segment.
 pub(in crate::engine) type PieceWriter<'a> = dyn FnMut(&[u8]) -> Result<(), DiskError> + 'a;
 
+/// Builds a new segment and its indexes. Without `write`, the bytes are only counted.
 struct NewSegment<'a, 'w> {
     len: u64,
     piece: Vec<u8>,
@@ -48,11 +50,11 @@ impl<'a, 'w> NewSegment<'a, 'w> {
         reader: &CompactionReader<'_>,
         file: &LogFile,
         valid_len: u64,
-    ) -> Result<Survivors, CompactionError> {
-        self.add_bytes(&reader.torn_tail(file, valid_len)?)?;
+    ) -> Result<CompactedSegment, CompactionError> {
+        self.add_bytes(&reader.read_torn_tail(file, valid_len)?)?;
         self.flush()?;
         let (index, time_index) = self.indexes.finish().map_err(|_| file.damaged_at(0))?;
-        Ok(Survivors { len: self.len, index, time_index })
+        Ok(CompactedSegment { len: self.len, index, time_index })
     }
 
     fn add_batch(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
@@ -106,54 +108,56 @@ impl CompactionSurvey {
         }
         let mut segments = std::mem::take(&mut survey.segments);
         for segment in &mut segments {
-            if let Some(number) = survey.record_for_time(reader, segment)? {
-                survey.removed.remove(number);
-                segment.kept_for_time = 1;
+            if let Some(number) = survey.record_to_keep_for_time(reader, segment)? {
+                survey.removed_records.remove(number);
+                segment.kept_for_time_search = 1;
             }
         }
         Ok(Self { segments, ..survey })
     }
 
-    /// Returns the last record with the largest timestamp of `segment`, if all such records are removed.
-    fn record_for_time(
+    /// Returns the number of the last record with the largest timestamp of `segment`, if all such records are removed.
+    fn record_to_keep_for_time(
         &self,
         reader: &CompactionReader<'_>,
         segment: &SurveyedSegment,
     ) -> Result<Option<u32>, CompactionError> {
-        let Some(newest) = segment.newest else {
+        let Some(newest) = segment.newest_batches else {
             return Ok(None);
         };
-        // Many batches can have the same timestamp, and the last one usually decides.
-        let found = self.removed_newest(reader, segment, newest.timestamp, newest.last)?;
+        // Many batches can have that timestamp. Search the last one first, because it usually decides. Search them all
+        // only if its record is removed, and one in an earlier batch may stay.
+        let found = self.newest_record_if_removed(reader, segment, newest.timestamp, newest.last)?;
         if found.is_none() || newest.first == newest.last || self.is_disposable(segment) {
             return Ok(found);
         }
-        self.removed_newest(reader, segment, newest.timestamp, newest.first)
+        self.newest_record_if_removed(reader, segment, newest.timestamp, newest.first)
     }
 
-    /// Returns the newest record of the batches with `timestamp` from `start` on, unless one that is as new stays.
-    fn removed_newest(
+    /// Searches the batches from `start` on whose largest timestamp is `timestamp`. Returns the number of their newest
+    /// record, or `None` if a record with the same time survives anyway.
+    fn newest_record_if_removed(
         &self,
         reader: &CompactionReader<'_>,
         segment: &SurveyedSegment,
         timestamp: Timestamp,
         start: SurveyPosition,
     ) -> Result<Option<u32>, CompactionError> {
-        if self.removed.count(start.record..segment.records.end) == 0 {
+        if self.removed_records.count_in(start.record_number..segment.record_numbers.end) == 0 {
             return Ok(None);
         }
-        let mut next_record = start.record;
+        let mut next_record = start.record_number;
         // The order prefers a later timestamp, then a record that stays anyway, and then a later record.
         let mut best = None;
-        reader.walk(&segment.file, start.position, |position, batch| {
-            let numbers = self.numbers(batch.header(), next_record);
+        reader.for_each_batch(&segment.file, start.position, |position, batch| {
+            let numbers = self.record_numbers(batch.header(), next_record);
             next_record = numbers.end;
             if batch.header().max_timestamp == timestamp {
                 let read = for_each_record(batch, numbers.start, |number, record, _| {
-                    let stays = !numbers.contains(&number) || !self.removed.contains(number);
+                    let stays = !numbers.contains(&number) || !self.removed_records.contains(number);
                     best = best.max(Some((record.timestamp, stays, number)));
                 });
-                read.map_err(|error| segment.file.undecodable(position, &error))?;
+                read.map_err(|error| segment.file.decode_error(position, &error))?;
             }
             Ok(if matches!(best, Some((_, true, _))) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
@@ -161,75 +165,79 @@ impl CompactionSurvey {
     }
 
     /// Checks whether nothing at all is left of `segment`.
-    pub(in crate::engine) fn is_emptied(&self, segment: &SurveyedSegment) -> bool {
-        self.is_disposable(segment) && segment.kept_for_time == 0
+    pub(in crate::engine) fn becomes_empty(&self, segment: &SurveyedSegment) -> bool {
+        self.is_disposable(segment) && segment.kept_for_time_search == 0
     }
 
-    /// Checks whether `segment` could be emptied without the loss of a key, a marker or a producer's state.
+    /// Checks whether `segment` could be emptied without the loss of a key, a marker or a producer's state. Its *other
+    /// bytes* are markers, empty batches, batches after the surveyed range, and a torn tail.
     pub(in crate::engine) fn is_disposable(&self, segment: &SurveyedSegment) -> bool {
         let offsets = segment.file.base_offset..segment.file.next_base.unwrap_or(Offset(i64::MAX));
-        !segment.has_other_bytes
-            && self.removed_from(segment) + segment.kept_for_time == segment.records.end - segment.records.start
-            && !self.history.keeps_batch_in(offsets)
+        let obsolete_records = || self.removed_count_in(segment) + segment.kept_for_time_search;
+        let all_records = segment.record_numbers.end - segment.record_numbers.start;
+        !segment.has_other_bytes && obsolete_records() == all_records && !self.producer_history.keeps_batch_in(offsets)
     }
 
     /// Reads `segment` again, and passes its survivors to `write`. Without one, they are only measured.
-    pub(in crate::engine) fn survivors(
+    pub(in crate::engine) fn compact_segment(
         &self,
         reader: &CompactionReader<'_>,
         segment: &SurveyedSegment,
         limits: SegmentLimits,
         write: Option<&mut PieceWriter<'_>>,
-    ) -> Result<Survivors, CompactionError> {
-        if self.is_emptied(segment) {
-            return Ok(Survivors::default());
+    ) -> Result<CompactedSegment, CompactionError> {
+        if self.becomes_empty(segment) {
+            return Ok(CompactedSegment::default());
         }
         let file = &segment.file;
-        let mut new = NewSegment::new(file, limits, write);
-        let (start, mut next_record) = match segment.newest {
-            Some(newest) if self.is_disposable(segment) => (newest.last.position, newest.last.record),
-            _ => self.removed_until(segment).map_or((0, segment.records.start), |place| (place.position, place.record)),
+        let mut new_segment = NewSegment::new(file, limits, write);
+        // The read starts after the part in which nothing survives.
+        let (start, mut next_record) = match segment.newest_batches {
+            Some(newest) if self.is_disposable(segment) => (newest.last.position, newest.last.record_number),
+            _ => self
+                .removed_prefix_end(segment)
+                .map_or((0, segment.record_numbers.start), |place| (place.position, place.record_number)),
         };
-        let valid_len = reader.walk(file, start, |position, batch| {
+        let valid_len = reader.for_each_batch(file, start, |position, batch| {
             let header = batch.header();
-            let numbers = self.numbers(header, next_record);
+            let numbers = self.record_numbers(header, next_record);
             next_record = numbers.end;
-            let removed = self.removed.count(numbers.clone());
+            let removed_count = self.removed_records.count_in(numbers.clone());
             // The last batch stays even without records. Otherwise the segment would look as if it had lost its end.
             let is_last = position + header.size() == segment.valid_len;
-            if removed == 0 {
-                new.add_batch(batch.bytes())?;
-            } else if removed < numbers.end - numbers.start {
-                let smaller = without_records(batch, numbers.start, |number| self.removed.contains(number));
-                new.add_batch(&smaller.map_err(|error| file.undecodable(position, &error))?)?;
-            } else if is_last || self.history.keeps_batch_in(header.base_offset..header.next_offset()) {
-                new.add_batch(&without_all_records(header, reader.dir))?;
+            if removed_count == 0 {
+                new_segment.add_batch(batch.bytes())?;
+            } else if removed_count < numbers.end - numbers.start {
+                let smaller = without_records(batch, numbers.start, |number| self.removed_records.contains(number));
+                new_segment.add_batch(&smaller.map_err(|error| file.decode_error(position, &error))?)?;
+            } else if is_last || self.producer_history.keeps_batch_in(header.base_offset..header.next_offset()) {
+                new_segment.add_batch(&without_all_records(header, reader.dir))?;
             }
             Ok(ControlFlow::Continue(()))
         })?;
-        if valid_len != segment.valid_len || next_record != segment.records.end {
-            return Err(file.changed());
+        if valid_len != segment.valid_len || next_record != segment.record_numbers.end {
+            return Err(file.changed_error());
         }
-        new.finish(reader, file, valid_len)
+        new_segment.finish(reader, file, valid_len)
     }
 }
 
 /// Checks every batch of the survivors in the file at `path`, and indexes them.
-pub(in crate::engine) fn check_batches(
+pub(in crate::engine) fn verify_and_index(
     storage: &dyn Storage,
     path: &Path,
     base_offset: Offset,
     limits: SegmentLimits,
-) -> Result<Survivors, CompactionError> {
+) -> Result<CompactedSegment, CompactionError> {
     let stat = storage.stat(path)?;
     let file =
-        LogFile { path: path.to_owned(), base_offset, next_base: None, len: stat.len, allocated: stat.allocated };
+        LogFile { path: path.to_owned(), base_offset, next_base: None, len: stat.len, allocated_bytes: stat.allocated };
     let options = ReadOptions::unlimited(false);
     let reader = CompactionReader { storage, dir: path.parent().unwrap_or(path), options, is_wanted: &|| true };
-    let mut new = NewSegment::new(&file, limits, None);
-    let valid_len = reader.walk(&file, 0, |_, batch| {
-        new.add_batch(batch.bytes())?;
+    let mut new_segment = NewSegment::new(&file, limits, None);
+    let valid_len = reader.for_each_batch(&file, 0, |_, batch| {
+        new_segment.add_batch(batch.bytes())?;
         Ok(ControlFlow::Continue(()))
     })?;
-    new.finish(&reader, &file, valid_len)
+    new_segment.finish(&reader, &file, valid_len)
 }

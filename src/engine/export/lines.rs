@@ -17,16 +17,16 @@ use crate::terms::TopicPartition;
 use crate::terms::printable::is_unprintable;
 
 /// The buffer is written once it has this many bytes, also within a line.
-const FLUSH_AT: usize = 64 << 10;
+const FLUSH_BYTES: usize = 64 << 10;
 /// How many bytes of a field are encoded at once. Base64 pads only the last piece, because this is a multiple of 3.
-const PIECE: usize = 48 << 10;
+const PIECE_BYTES: usize = 48 << 10;
 
+/// Buffers the JSON lines of one partition after another.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct RecordLines<W> {
     out: W,
     buffer: Vec<u8>,
-    /// The start of each line of the current partition.
-    prefix: Vec<u8>,
+    line_prefix: Vec<u8>,
     always_base64: bool,
     /// Whether the current partition is the metadata log, which has passwords and SCRAM keys.
     is_metadata: bool,
@@ -34,19 +34,19 @@ pub(crate) struct RecordLines<W> {
 
 impl<W: Write> RecordLines<W> {
     pub(crate) fn new(out: W, always_base64: bool) -> Self {
-        Self { out, buffer: Vec::new(), prefix: Vec::new(), always_base64, is_metadata: false }
+        Self { out, buffer: Vec::new(), line_prefix: Vec::new(), always_base64, is_metadata: false }
     }
 
     pub(crate) fn start(&mut self, partition: &TopicPartition) -> io::Result<()> {
         self.is_metadata = partition.topic == METADATA_TOPIC;
-        self.prefix = br#"{"topic":"#.to_vec();
-        push_text(&mut self.prefix, &partition.topic)?;
-        write!(self.prefix, r#","partition":{},"offset":"#, partition.partition)
+        self.line_prefix = br#"{"topic":"#.to_vec();
+        push_text(&mut self.line_prefix, &partition.topic)?;
+        write!(self.line_prefix, r#","partition":{},"offset":"#, partition.partition)
     }
 
     pub(crate) fn write(&mut self, record: &ExportedRecord<'_>) -> io::Result<()> {
         let line = &mut self.buffer;
-        line.extend_from_slice(&self.prefix);
+        line.extend_from_slice(&self.line_prefix);
         serde_json::to_writer(&mut *line, &record.offset)?;
         line.extend_from_slice(match record.timestamp_type {
             Some(TimestampType::CreateTime) => br#","tstype":"create","ts":"#,
@@ -75,7 +75,8 @@ impl<W: Write> RecordLines<W> {
             self.push(br#","key_encoding":"base64""#);
         }
         self.push(br#","payload":"#);
-        if self.is_metadata && !record.value.is_none_or(is_harmless_record) {
+        let may_have_secret = self.is_metadata && !record.value.is_none_or(is_harmless_record);
+        if may_have_secret {
             push_text(&mut self.buffer, HIDDEN)?;
         } else if self.push_field(record.value, self.always_base64)? {
             self.push(br#","payload_encoding":"base64""#);
@@ -91,16 +92,16 @@ impl<W: Write> RecordLines<W> {
     /// Appends `null`, text or base64, and writes a long field in pieces. Returns whether it used base64.
     fn push_field(&mut self, bytes: Option<&[u8]>, force_base64: bool) -> io::Result<bool> {
         self.flush_if_full()?;
-        let Some(mut rest) = bytes.filter(|bytes| bytes.len() > PIECE) else {
+        let Some(mut rest) = bytes.filter(|bytes| bytes.len() > PIECE_BYTES) else {
             return push_bytes(&mut self.buffer, bytes, force_base64);
         };
         let is_base64 = force_base64 || str::from_utf8(rest).is_err();
+        let is_utf8_continuation = |byte: &u8| byte & 0xc0 == 0x80;
         let mut quoted = Vec::new();
         self.push(b"\"");
         while !rest.is_empty() {
-            let mut end = PIECE.min(rest.len());
-            // Text is not split inside a character.
-            while !is_base64 && rest.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
+            let mut end = PIECE_BYTES.min(rest.len());
+            while !is_base64 && rest.get(end).is_some_and(is_utf8_continuation) {
                 end -= 1;
             }
             let (piece, after) = rest.split_at(end);
@@ -115,7 +116,7 @@ impl<W: Write> RecordLines<W> {
     }
 
     fn flush_if_full(&mut self) -> io::Result<()> {
-        if self.buffer.len() >= FLUSH_AT {
+        if self.buffer.len() >= FLUSH_BYTES {
             self.flush()?;
         }
         Ok(())

@@ -16,8 +16,8 @@ use foldhash::HashSet;
 use serde::Serialize;
 
 use self::reader::ExportReader;
-use self::source::AsListed;
-use self::transactions::{Lookahead, Uncommitted, UncommittedBatches, is_transactional_data};
+use self::source::ListedView;
+use self::transactions::{Lookahead, UncommittedBatches, UncommittedReason, is_transactional_data};
 use crate::disk::{DiskError, DiskView as _, ReadRateLimiter, Storage};
 use crate::format::legacy_message::{LegacyHeader, MessageRef, MessageSet};
 use crate::format::record::{Record, Records, plain_records};
@@ -36,7 +36,6 @@ pub(crate) enum Isolation {
     ReadUncommitted,
 }
 
-/// Selects the records to export.
 #[derive(Debug, Clone)]
 pub(crate) struct ExportFilter {
     pub(crate) offsets: Range<Offset>,
@@ -161,7 +160,6 @@ pub(crate) struct ExportCounts {
     pub(crate) below_log_start: u64,
 }
 
-/// Receives the results of an export.
 pub(crate) trait ExportSink {
     fn record(&mut self, record: &ExportedRecord<'_>) -> io::Result<()>;
     fn skipped(&mut self, skipped: &Skipped);
@@ -171,24 +169,20 @@ pub(crate) trait ExportSink {
 
 impl ExportSource {
     /// Returns the indexes of the pieces that can hold the wanted offsets.
-    fn wanted_pieces(&self, filter: &ExportFilter) -> Range<usize> {
+    fn selected_pieces(&self, filter: &ExportFilter) -> Range<usize> {
         let ends_before =
             |index: &usize| self.next_base(*index).is_some_and(|next_base| next_base <= filter.offsets.start);
         let end = self.pieces.partition_point(|piece| piece.base_offset < filter.offsets.end);
         (0..end).take_while(ends_before).count()..end
     }
 
-    /// Returns the size of the files that an export reads, in bytes.
     pub(crate) fn bytes_to_read(&self, filter: &ExportFilter) -> u64 {
-        let pieces = self.pieces.get(self.wanted_pieces(filter)).unwrap_or_default();
+        let pieces = self.pieces.get(self.selected_pieces(filter)).unwrap_or_default();
         pieces.iter().map(|piece| piece.len).sum()
     }
 
-    /// Passes the selected records to `sink` in the order of their offsets.
-    ///
-    /// # Errors
-    ///
-    /// The sink failed. A file that cannot be read is reported to the sink as skipped.
+    /// Passes the selected records to `sink` in the order of their offsets. It fails only if the sink does, because a
+    /// file that cannot be read is reported as skipped.
     pub(crate) fn export(
         &self,
         storage: &dyn Storage,
@@ -197,15 +191,16 @@ impl ExportSource {
         sink: &mut dyn ExportSink,
     ) -> io::Result<ExportCounts> {
         let counts = ExportCounts { above_high_watermark: self.high_watermark.map(|_| 0), ..ExportCounts::default() };
-        let mut tally = ExportTally { reported: HashSet::default(), counts };
-        let mut rest = self.export_listed(storage, limiter, filter, sink, &mut tally)?;
-        while let Some(RemainingExport { source, filter }) = rest {
-            rest = source.export_listed(storage, limiter, &filter, sink, &mut tally)?;
+        let mut tally = ExportTally { reported_transaction_ends: HashSet::default(), counts };
+        let mut remaining = self.export_listed(storage, limiter, filter, sink, &mut tally)?;
+        while let Some(RemainingExport { source, filter }) = remaining {
+            remaining = source.export_listed(storage, limiter, &filter, sink, &mut tally)?;
         }
         Ok(tally.counts)
     }
 
-    /// Exports the listed files, up to the first one that the broker's cleaner has replaced.
+    /// Exports the listed files, also those that a running broker has renamed since. If its cleaner has replaced one,
+    /// this stops there and returns what is left to export.
     fn export_listed(
         &self,
         storage: &dyn Storage,
@@ -214,11 +209,11 @@ impl ExportSource {
         sink: &mut dyn ExportSink,
         tally: &mut ExportTally,
     ) -> io::Result<Option<RemainingExport>> {
-        let listed = &AsListed::new(storage, &self.files);
-        let first = self.wanted_pieces(filter).start;
+        let listed = &ListedView::new(storage, &self.files);
+        let first = self.selected_pieces(filter).start;
         let mut reader = ExportReader::new(listed, limiter, self, first);
         let log_start = if filter.below_log_start { None } else { self.log_start };
-        let mut export = Export {
+        let mut export = ListingExport {
             source: self,
             listed,
             filter,
@@ -226,22 +221,22 @@ impl ExportSource {
             log_start: log_start.unwrap_or(Offset(i64::MIN)),
             lookahead: Lookahead::new(reader.fork(first)),
             tally,
-            rest: None,
+            remaining: None,
         };
-        reader.misfits = self.keeps_ambiguous.then_some(filter);
+        // With a filter, the reader also passes on the intact batches in damaged ranges, whose offsets may be wrong.
+        reader.misfit_filter = self.keeps_ambiguous.then_some(filter);
         loop {
-            let piece = reader.next;
-            if reader.read_next(&mut |part| export.take(piece, part))?.is_break() {
-                return Ok(export.rest);
+            let piece = reader.next_piece;
+            if reader.read_next(&mut |part| export.on_part(piece, part))?.is_break() {
+                return Ok(export.remaining);
             }
         }
     }
 }
 
-/// What an export has counted and reported so far.
 struct ExportTally {
-    /// The ends of the transactions that were reported as skipped.
-    reported: HashSet<Offset>,
+    /// The end offsets of the uncommitted transactions that were reported, so that each is reported only once.
+    reported_transaction_ends: HashSet<Offset>,
     counts: ExportCounts,
 }
 
@@ -251,33 +246,33 @@ struct RemainingExport {
     filter: ExportFilter,
 }
 
-/// The export of one listing of a partition.
-struct Export<'a> {
+/// The export of one listing of a partition's files. A running broker's cleaner can force a new listing.
+struct ListingExport<'a> {
     source: &'a ExportSource,
-    listed: &'a AsListed<'a>,
+    listed: &'a ListedView<'a>,
     filter: &'a ExportFilter,
     sink: &'a mut dyn ExportSink,
     log_start: Offset,
     lookahead: Lookahead<'a>,
     tally: &'a mut ExportTally,
-    rest: Option<RemainingExport>,
+    remaining: Option<RemainingExport>,
 }
 
-impl Export<'_> {
-    fn take(&mut self, piece: usize, part: ExportPart<'_>) -> io::Result<ControlFlow<()>> {
+impl ListingExport<'_> {
+    /// Exports or reports one part of the piece with the index `piece`. Breaks when this listing is finished.
+    fn on_part(&mut self, piece: usize, part: ExportPart<'_>) -> io::Result<ControlFlow<()>> {
         let (undecodable, position, bytes) = match part {
             ExportPart::Batch { header, .. } if header.base_offset >= self.filter.offsets.end => {
                 return Ok(ControlFlow::Break(()));
             }
-            ExportPart::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
-            ExportPart::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
+            ExportPart::Batch { header, position, bytes } => (self.on_batch(piece, header, bytes)?, position, bytes),
+            ExportPart::Legacy { header, position, bytes } => (self.on_legacy(header, bytes)?, position, bytes),
             ExportPart::Lost { skipped, .. } => {
-                if skipped.reason == SkipReason::Unreadable
-                    && skipped.first_offset.is_some_and(|offset| self.moves_on(offset))
-                {
+                let is_unreadable = skipped.reason == SkipReason::Unreadable;
+                if is_unreadable && skipped.first_offset.is_some_and(|offset| self.continue_in_new_listing(offset)) {
                     return Ok(ControlFlow::Break(()));
                 }
-                self.skip(&skipped);
+                self.report_skipped(&skipped);
                 return Ok(ControlFlow::Continue(()));
             }
             ExportPart::Gap => return Ok(ControlFlow::Continue(())),
@@ -287,46 +282,44 @@ impl Export<'_> {
             }
         };
         if let Some(skipped) = undecodable {
-            self.skip(&Skipped {
+            self.report_skipped(&Skipped {
                 file: self.source.pieces.get(piece).map(|piece| piece.path.clone()),
                 position: Some(position),
                 bytes: Some(bytes.len() as u64),
                 ..skipped
             });
         }
-        Ok(if self.rest.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        Ok(if self.remaining.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     }
 
     /// Leaves the offsets from `start` on to a new listing, if the files have changed and still begin at or before it.
     /// Otherwise retention has deleted those offsets, and the export reports that.
-    fn moves_on(&mut self, start: Offset) -> bool {
+    fn continue_in_new_listing(&mut self, start: Offset) -> bool {
         if !self.listed.is_outdated() {
             return false;
         }
-        let again = self.source.listed_again(self.listed.base());
-        let again = again.filter(|source| source.pieces.first().is_some_and(|piece| piece.base_offset <= start));
+        let relisted = self.source.list_again(self.listed.base());
+        let relisted = relisted.filter(|source| source.pieces.first().is_some_and(|piece| piece.base_offset <= start));
         let offsets = start.max(self.filter.offsets.start)..self.filter.offsets.end;
-        self.rest =
-            again.map(|source| RemainingExport { source, filter: ExportFilter { offsets, ..self.filter.clone() } });
-        self.rest.is_some()
+        self.remaining =
+            relisted.map(|source| RemainingExport { source, filter: ExportFilter { offsets, ..self.filter.clone() } });
+        self.remaining.is_some()
     }
 
     /// Reports a loss, unless it is outside the wanted offsets.
-    fn skip(&mut self, skipped: &Skipped) {
+    fn report_skipped(&mut self, skipped: &Skipped) {
         let start = self.filter.offsets.start.max(self.log_start);
-        if skipped.next_offset.is_none_or(|next| next > start)
-            && skipped.first_offset.is_none_or(|first| first < self.filter.offsets.end)
-        {
+        let ends_after_start = skipped.next_offset.is_none_or(|next| next > start);
+        let starts_before_end = skipped.first_offset.is_none_or(|first| first < self.filter.offsets.end);
+        if ends_after_start && starts_before_end {
             self.sink.skipped(skipped);
         }
     }
 
     /// Exports the records of a batch. If one of them cannot be decoded, none is exported and the batch is returned.
-    fn batch(&mut self, piece: usize, header: &BatchHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
-        if header.attributes.is_control()
-            || header.records_count == 0
-            || header.last_offset() < self.filter.offsets.start
-        {
+    fn on_batch(&mut self, piece: usize, header: &BatchHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
+        let has_data = !header.attributes.is_control() && header.records_count != 0;
+        if !has_data || header.last_offset() < self.filter.offsets.start {
             return Ok(None);
         }
         let failed = |cause| Ok(Some(undecodable(Some(header.base_offset), header.next_offset(), cause)));
@@ -339,22 +332,22 @@ impl Export<'_> {
         if let Some(error) = Records::new(header, &plain).find_map(Result::err) {
             return failed(error.to_string());
         }
-        let excluded = if self.filter.isolation == Isolation::ReadCommitted && is_transactional_data(header) {
-            self.lookahead.excluded(piece, header, self.sink)?
+        let uncommitted = if self.filter.isolation == Isolation::ReadCommitted && is_transactional_data(header) {
+            self.lookahead.find_uncommitted(piece, header, self.sink)?
         } else {
             None
         };
-        if excluded.as_ref().is_some_and(|excluded| excluded.why == Uncommitted::Unknown)
-            && self.moves_on(header.base_offset)
-        {
+        // The marker may be in a segment that the cleaner has replaced since the listing.
+        let is_outcome_unknown = uncommitted.as_ref().is_some_and(|batches| batches.why == UncommittedReason::Unknown);
+        if is_outcome_unknown && self.continue_in_new_listing(header.base_offset) {
             return Ok(None);
         }
         for record in Records::new(header, &plain).flatten() {
-            if !self.selects(record.offset, record.timestamp) {
+            if !self.select_record(record.offset, record.timestamp) {
                 continue;
             }
-            if let Some(excluded) = &excluded {
-                self.exclude(header, excluded);
+            if let Some(uncommitted) = &uncommitted {
+                self.count_uncommitted(header, uncommitted);
                 continue;
             }
             self.emit(&ExportedRecord::of_record(header, record))?;
@@ -363,13 +356,13 @@ impl Export<'_> {
     }
 
     /// Exports a message of magic 0 or 1, or the messages in it. Returns it if it cannot be decoded.
-    fn message(&mut self, header: &LegacyHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
+    fn on_legacy(&mut self, header: &LegacyHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
         let set = match MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()) {
             Ok(set) => set,
             Err(error) => return Ok(Some(undecodable(None, header.offset.plus(1), error.to_string()))),
         };
         for message in set.messages() {
-            if self.selects(message.offset, message.timestamp) {
+            if self.select_record(message.offset, message.timestamp) {
                 self.emit(&ExportedRecord::of_message(header, message))?;
             }
         }
@@ -377,7 +370,7 @@ impl Export<'_> {
     }
 
     /// Checks whether a record is in the wanted ranges and is not deleted. Deleted ones are counted.
-    fn selects(&mut self, offset: Offset, timestamp: Timestamp) -> bool {
+    fn select_record(&mut self, offset: Offset, timestamp: Timestamp) -> bool {
         let times = &self.filter.times;
         // A range without an end includes the largest timestamp too.
         let is_in_time = timestamp >= times.start && (timestamp < times.end || times.end.0 == i64::MAX);
@@ -387,16 +380,18 @@ impl Export<'_> {
     }
 
     /// Counts a record that is not committed. Unless its transaction was aborted, that is reported once.
-    fn exclude(&mut self, header: &BatchHeader, excluded: &UncommittedBatches) {
-        let (count, reason) = match excluded.why {
-            Uncommitted::Aborted => (&mut self.tally.counts.aborted_records, None),
-            Uncommitted::Open => (&mut self.tally.counts.open_records, Some(SkipReason::OpenTransaction)),
-            Uncommitted::Unknown => (&mut self.tally.counts.unknown_records, Some(SkipReason::UnknownTransaction)),
+    fn count_uncommitted(&mut self, header: &BatchHeader, uncommitted: &UncommittedBatches) {
+        let (count, reason) = match uncommitted.why {
+            UncommittedReason::Aborted => (&mut self.tally.counts.aborted_records, None),
+            UncommittedReason::Open => (&mut self.tally.counts.open_records, Some(SkipReason::OpenTransaction)),
+            UncommittedReason::Unknown => {
+                (&mut self.tally.counts.unknown_records, Some(SkipReason::UnknownTransaction))
+            }
         };
         *count += 1;
-        let Range { start, end } = excluded.offsets;
+        let Range { start, end } = uncommitted.offsets;
         if let Some(reason) = reason
-            && self.tally.reported.insert(end)
+            && self.tally.reported_transaction_ends.insert(end)
         {
             self.sink.skipped(&Skipped {
                 producer_id: Some(header.producer_id.0),

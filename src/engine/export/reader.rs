@@ -1,32 +1,32 @@
 //! Reads a partition's pieces in order, and turns everything that is not a valid batch into a [`Skipped`].
 //!
-//! A *piece* is one file to export: a segment, a `.swap` file, or a backup of a segment's bytes. *Misfits* are intact
-//! batches inside a damaged range, whose offsets do not fit the log. A *marker* ends a transaction.
+//! A *piece* is one file to export: a segment, a `.swap` file, or a backup of a segment's bytes. `Backup(n)` begins at
+//! byte `n` of its segment, so only `Backup(0)` *has the start* of it. *Misfits* are intact batches inside a damaged
+//! range, whose offsets do not fit the log. A *marker* ends a transaction.
 
 use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use super::source::{ExportPiece, ExportSource, PieceKind, entry_before};
+use super::source::{ExportPiece, ExportSource, PieceKind, indexed_batch_before};
 use super::{ExportFilter, Isolation, SkipReason, Skipped};
 use crate::disk::{DiskAction, DiskError, ReadRateLimiter, Storage};
-use crate::engine::read::evidence::{is_deleting_before, missing_start, was_compacted};
-use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_context};
+use crate::engine::read::evidence::{gap_before_first_segment, is_deleting_before, was_compacted};
+use crate::engine::read::segment_file::{SegmentFile, read_epochs, read_segment_context};
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::zeros::are_zeros;
 use crate::log::{
     BatchWalk, DamagedRange, Defect, RangeDoubt, SegmentContext, SegmentPart, SegmentSource as _, shows_compaction,
-    valid_at,
+    valid_header_at,
 };
 use crate::terms::Offset;
 
 /// Progress is reported and the rate limit is applied after this many bytes.
-const STEP: u64 = 256 << 10;
-/// The size of a transaction marker in bytes.
-const MARKER_LEN: u64 = 78;
+const PROGRESS_BYTES: u64 = 256 << 10;
+const MARKER_BATCH_BYTES: u64 = 78;
 
-/// What a [`ExportReader`] finds.
+/// What an [`ExportReader`] finds.
 pub(crate) enum ExportPart<'a> {
     Batch {
         header: &'a BatchHeader,
@@ -66,7 +66,7 @@ impl From<DiskError> for Stop {
     }
 }
 
-fn pass(visit: &mut Visit<'_>, part: ExportPart<'_>) -> Result<(), Stop> {
+fn emit(visit: &mut Visit<'_>, part: ExportPart<'_>) -> Result<(), Stop> {
     match visit(part) {
         Ok(ControlFlow::Continue(())) => Ok(()),
         other => Err(Stop::Visitor(other.map(drop))),
@@ -77,17 +77,17 @@ pub(super) struct ExportReader<'a> {
     pub(super) storage: &'a dyn Storage,
     limiter: &'a ReadRateLimiter,
     pub(super) source: &'a ExportSource,
+    /// The facts that all segments share. Each piece gets a copy, with its own facts added.
     log: SegmentContext,
     /// The filter for the intact batches in damaged ranges; `None` if they are left out.
-    pub(super) misfits: Option<&'a ExportFilter>,
-    /// The index of the next piece.
-    pub(super) next: usize,
+    pub(super) misfit_filter: Option<&'a ExportFilter>,
+    pub(super) next_piece: usize,
     /// The offset after what was read or reported so far; `None` if it is unknown.
     next_offset: Option<Offset>,
     /// Whether nothing suggests compaction, so that a gap between two segments is a loss.
-    is_dense: bool,
+    is_uncompacted: bool,
     /// The number of swap files and backups, which may hold the same batches as another piece.
-    overlapping: usize,
+    overlapping_pieces: usize,
     /// The offset shortly before which the next piece is entered, instead of at its start.
     pub(super) seek: Option<Offset>,
 }
@@ -106,20 +106,21 @@ impl<'a> ExportReader<'a> {
             source,
             log: SegmentContext {
                 epochs: read_epochs(storage, &source.dir),
-                // The last piece of a stray dir or a backup need not be the active segment, which is never compacted.
+                // Only the cleaner's checkpoint (`dirty_from`) says where compaction ends. The last piece does not,
+                // because in a stray dir or a backup it need not be the active segment.
                 dirty_from: source.dirty_from,
                 keeps_ambiguous: source.keeps_ambiguous,
-                leftovers: Arc::clone(&source.leftovers),
+                orphan_index_bases: Arc::clone(&source.leftovers),
                 is_gapless: source.dirty_from.is_none() && source.high_watermark.is_some(),
                 checkpoints: [source.recovery_point, source.high_watermark],
                 ..SegmentContext::default()
             },
-            next: first,
+            next_piece: first,
             next_offset: None,
-            is_dense: source.dirty_from.is_none(),
-            overlapping: source.pieces.iter().filter(|piece| piece.kind != PieceKind::Segment).count(),
+            is_uncompacted: source.dirty_from.is_none(),
+            overlapping_pieces: source.pieces.iter().filter(|piece| piece.kind != PieceKind::Segment).count(),
             seek: None,
-            misfits: None,
+            misfit_filter: None,
         }
     }
 
@@ -127,7 +128,7 @@ impl<'a> ExportReader<'a> {
     pub(super) fn fork(&self, first: usize) -> Self {
         Self {
             log: SegmentContext { previous_epoch: None, ..self.log.clone() },
-            next: first,
+            next_piece: first,
             next_offset: None,
             ..*self
         }
@@ -136,14 +137,14 @@ impl<'a> ExportReader<'a> {
     /// Reads the next piece. Breaks at the end of the log, or if `visit` does.
     pub(super) fn read_next(&mut self, visit: &mut Visit<'_>) -> io::Result<ControlFlow<()>> {
         let source = self.source;
-        let Some(piece) = source.pieces.get(self.next) else {
+        let Some(piece) = source.pieces.get(self.next_piece) else {
             if let Some(lost) = self.missing_end() {
                 let _ = visit(lost)?;
             }
             return Ok(ControlFlow::Break(()));
         };
-        let next_base = source.next_base(self.next);
-        self.next += 1;
+        let next_base = source.next_base(self.next_piece);
+        self.next_piece += 1;
         match self.read(piece, next_base, visit) {
             Ok(()) => Ok(ControlFlow::Continue(())),
             Err(Stop::Visitor(result)) => result.map(ControlFlow::Break),
@@ -159,7 +160,7 @@ impl<'a> ExportReader<'a> {
     }
 
     /// Returns the loss of the offsets from the last batch up to `end`, if there are any.
-    fn missing_before(&self, end: Offset) -> Option<ExportPart<'static>> {
+    fn missing_up_to(&self, end: Offset) -> Option<ExportPart<'static>> {
         let first = self.next_offset.filter(|first| *first < end)?;
         let skipped = Skipped::offsets(SkipReason::Missing, Some(first), Some(end));
         Some(ExportPart::Lost { skipped, may_hide_marker: true })
@@ -168,6 +169,7 @@ impl<'a> ExportReader<'a> {
     /// Returns the loss of the offsets after the last piece, or of all if there is no piece.
     fn missing_end(&self) -> Option<ExportPart<'static>> {
         let source = self.source;
+        // The `leftovers` are the base offsets of lost segments, of which only an index is left.
         let start = source.log_start.max(source.leftovers.first().copied());
         let end = if source.has_segments() { self.next_offset? } else { start.unwrap_or_default() };
         let checkpointed = source.high_watermark.max(source.recovery_point);
@@ -179,43 +181,45 @@ impl<'a> ExportReader<'a> {
 
     /// Reports the offsets that are missing before a piece.
     fn start_piece(&mut self, piece: &ExportPiece, visit: &mut Visit<'_>) -> Result<(), Stop> {
-        let missing = self.missing_before(piece.base_offset);
-        if missing.is_some() && self.is_dense && self.overlapping == 0 {
+        let missing = self.missing_up_to(piece.base_offset);
+        if missing.is_some() && self.is_uncompacted && self.overlapping_pieces == 0 {
             let ExportSource { dir, pieces, .. } = self.source;
             let segments: Vec<_> = pieces.iter().map(|piece| (piece.base_offset, piece.len)).collect();
-            self.is_dense = !was_compacted(self.storage, dir, &segments, piece.base_offset);
+            self.is_uncompacted = !was_compacted(self.storage, dir, &segments, piece.base_offset);
         }
-        match missing {
-            _ if !piece.has_start() => pass(visit, ExportPart::Gap)?,
-            Some(lost) if self.is_dense => pass(visit, lost)?,
-            Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, ExportPart::Gap)?,
-            _ => {}
+        let is_after_gap_in_backups = missing.is_some() && !self.is_uncompacted && piece.kind == PieceKind::Backup(0);
+        if !piece.has_start() || is_after_gap_in_backups {
+            emit(visit, ExportPart::Gap)?;
+        } else if self.is_uncompacted
+            && let Some(lost) = missing
+        {
+            emit(visit, lost)?;
         }
-        self.missing_start(piece).map_or(Ok(()), |lost| pass(visit, lost))
+        self.missing_start(piece).map_or(Ok(()), |lost| emit(visit, lost))
     }
 
     /// Passes the intact batches of a damaged range, with the offsets in their headers.
     ///
     /// These offsets can be out of order, so they do not show which marker ends a transaction.
-    fn pass_misfits(
+    fn emit_misfits(
         &self,
         walk: &BatchWalk<'_>,
         file: &mut SegmentFile,
         range: &DamagedRange,
         visit: &mut Visit<'_>,
     ) -> Result<(), Stop> {
-        let Some(filter) = self.misfits else {
+        let Some(filter) = self.misfit_filter else {
             return Ok(());
         };
         let mut position = range.position;
         for start in walk.intact_runs(range) {
             position = position.max(start);
-            while let Some(header) = &valid_at(file, position, range.end()) {
-                let is_decided =
+            while let Some(header) = &valid_header_at(file, position, range.end()) {
+                let needs_no_marker =
                     filter.isolation == Isolation::ReadUncommitted || !header.attributes.is_transactional();
-                if is_decided && header.base_offset < filter.offsets.end {
+                if needs_no_marker && header.base_offset < filter.offsets.end {
                     let bytes = file.read(position, header.size());
-                    pass(visit, ExportPart::Batch { header, position, bytes })?;
+                    emit(visit, ExportPart::Batch { header, position, bytes })?;
                 }
                 position += header.size();
             }
@@ -227,7 +231,7 @@ impl<'a> ExportReader<'a> {
     /// that an earlier piece has supplied.
     fn read(&mut self, piece: &ExportPiece, next_base: Option<Offset>, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let seek = self.seek.take();
-        let already_read = if self.overlapping > 0 { self.next_offset } else { None };
+        let already_read = if self.overlapping_pieces > 0 { self.next_offset } else { None };
         let is_new = |last_offset: Offset| already_read.is_none_or(|next| last_offset >= next);
         self.start_piece(piece, visit)?;
         if piece.has_start() {
@@ -239,26 +243,28 @@ impl<'a> ExportReader<'a> {
         }
         let mut bounds = vec![(piece.base_offset, piece.len)];
         bounds.extend(next_base.map(|base| (base, 0)));
-        let mut segment = segment_context(self.storage, &self.source.dir, &bounds, &self.log);
+        let mut segment = read_segment_context(self.storage, &self.source.dir, &bounds, &self.log);
         if piece.kind != PieceKind::Segment {
+            // The indexes and snapshots (`witnesses`) in the dir describe the segment, and not this file.
             (segment.index, segment.witnesses) = Default::default();
         }
         let mut file = SegmentFile::open(self.storage, &piece.path, piece.len)?;
         let mut walk = BatchWalk::new(&segment);
-        let mut reported = 0;
-        if let Some((position, base)) = seek.and_then(|offset| entry_before(&segment, &mut file, offset)) {
+        let mut reported_position = 0;
+        if let Some((position, base)) = seek.and_then(|offset| indexed_batch_before(&segment, &mut file, offset)) {
             walk.resume(position, base);
-            (reported, self.next_offset) = (position, Some(base));
-            pass(visit, ExportPart::Gap)?;
+            reported_position = position;
+            self.next_offset = Some(base);
+            emit(visit, ExportPart::Gap)?;
         }
         while let Some(found) = walk.next(&mut file) {
-            file.check()?;
+            file.check_reads()?;
             let end = match found {
                 SegmentPart::Batch { position, header } => {
                     let bytes = file.read(position, header.size());
                     if bytes.len() as u64 == header.size() && is_new(header.last_offset()) {
-                        self.advance(&header);
-                        pass(visit, ExportPart::Batch { header: &header, position, bytes })?;
+                        self.advance_past(&header);
+                        emit(visit, ExportPart::Batch { header: &header, position, bytes })?;
                     }
                     position + header.size()
                 }
@@ -267,23 +273,23 @@ impl<'a> ExportReader<'a> {
                     if let Some(header) = &LegacyHeader::decode(bytes).filter(|header| is_new(header.offset)) {
                         // The header of a compressed message does not show how many offsets it covers.
                         self.next_offset = Some(header.offset.plus(1));
-                        pass(visit, ExportPart::Legacy { header, position, bytes })?;
+                        emit(visit, ExportPart::Legacy { header, position, bytes })?;
                     }
                     position + size
                 }
                 SegmentPart::Damaged(range) => {
-                    if let Some(lost) = self.damaged(piece, &segment, &mut file, &range) {
-                        pass(visit, lost)?;
+                    if let Some(lost) = self.describe_damage(piece, &segment, &mut file, &range) {
+                        emit(visit, lost)?;
                     }
-                    self.pass_misfits(&walk, &mut file, &range, visit)?;
+                    self.emit_misfits(&walk, &mut file, &range, visit)?;
                     range.end()
                 }
             };
-            file.check()?;
-            if end - reported >= STEP || end == piece.len {
-                self.limiter.acquire(end - reported);
-                pass(visit, ExportPart::Progress(end - reported))?;
-                reported = end;
+            file.check_reads()?;
+            if end - reported_position >= PROGRESS_BYTES || end == piece.len {
+                self.limiter.acquire(end - reported_position);
+                emit(visit, ExportPart::Progress(end - reported_position))?;
+                reported_position = end;
             }
         }
         self.end_piece(&walk, &mut file, visit)
@@ -291,28 +297,31 @@ impl<'a> ExportReader<'a> {
 
     /// Reports the offsets that were lost between the segment of a finished walk and the next one.
     fn end_piece(&mut self, walk: &BatchWalk<'_>, file: &mut SegmentFile, visit: &mut Visit<'_>) -> Result<(), Stop> {
-        if self.overlapping == 0
-            && let Some(next) = self.source.pieces.get(self.next)
-            && walk.lacks_end(file)
-            && let Some(lost) = self.missing_before(next.base_offset)
+        if self.overlapping_pieces == 0
+            && let Some(next) = self.source.pieces.get(self.next_piece)
+            && walk.has_lost_end(file)
+            && let Some(lost) = self.missing_up_to(next.base_offset)
         {
             self.next_offset = Some(next.base_offset);
-            pass(visit, lost)?;
+            emit(visit, lost)?;
         }
         Ok(())
     }
 
-    /// Returns the loss of the offsets before `piece`, if that is the first segment of a broker's log.
+    /// Returns the loss of the offsets before `piece`, if that is the first segment of a broker's log. A dir without a
+    /// checkpointed high watermark does not count as a broker's log.
     fn missing_start(&self, piece: &ExportPiece) -> Option<ExportPart<'static>> {
         let source = self.source;
-        if self.next != 1 || self.overlapping > 0 || source.high_watermark.is_none() {
+        let is_first_piece = self.next_piece == 1;
+        if !is_first_piece || self.overlapping_pieces > 0 || source.high_watermark.is_none() {
             return None;
         }
         let log_start = source.log_start.unwrap_or_default();
+        // Older leader epochs show a loss, unless Kafka is deleting segments and has not trimmed the epochs yet.
         let names = source.files.keys().filter_map(|path| path.file_name()?.to_str());
         let epochs_may_lag = is_deleting_before(names, piece.base_offset);
-        let gap = missing_start(&self.log, piece.base_offset, log_start, epochs_may_lag)?;
-        // Kafka checkpoints the log start offset of every tiered partition.
+        let gap = gap_before_first_segment(&self.log, piece.base_offset, log_start, epochs_may_lag)?;
+        // Kafka checkpoints the log start offset of every tiered partition, so one without that entry is not tiered.
         let cause = source.log_start.map(|_| "they may be in tiered storage".to_owned());
         Some(ExportPart::Lost {
             skipped: Skipped { cause, ..Skipped::offsets(SkipReason::Missing, Some(gap.from), Some(gap.to)) },
@@ -320,48 +329,43 @@ impl<'a> ExportReader<'a> {
         })
     }
 
-    fn advance(&mut self, header: &BatchHeader) {
-        self.is_dense &= !shows_compaction(header, self.next_offset.unwrap_or(header.base_offset));
-        self.log.is_gapless &= self.is_dense;
+    fn advance_past(&mut self, header: &BatchHeader) {
+        self.is_uncompacted &= !shows_compaction(header, self.next_offset.unwrap_or(header.base_offset));
+        self.log.is_gapless &= self.is_uncompacted;
         self.next_offset = Some(header.next_offset());
         self.log.previous_epoch = Some(header.partition_leader_epoch);
     }
 
     /// Describes a damaged range. It may hide a marker unless it is a torn tail, covers no offset, or is exactly one
     /// data batch. Returns `None` for the zeros at the end of a preallocated segment.
-    fn damaged(
+    fn describe_damage(
         &mut self,
         piece: &ExportPiece,
         segment: &SegmentContext,
         file: &mut SegmentFile,
         range: &DamagedRange,
     ) -> Option<ExportPart<'static>> {
-        let is_last = self.next == self.source.pieces.len();
+        let is_last = self.next_piece == self.source.pieces.len();
         let is_torn = is_last && piece.has_start() && range.is_torn_tail(segment);
         let loses_no_offset = range.resume_offset == Some(range.first_offset);
         let is_readable = file.is_readable(range.position..range.end());
         if range.end() == piece.len && (is_torn || loses_no_offset) && is_readable && is_zeros(file, range) {
             return None;
         }
-        let is_one_data_batch =
-            BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)).is_some_and(|header| {
-                header.size() == range.len
-                    && range.len != MARKER_LEN
-                    && !header.attributes.is_control()
-                    && header.base_offset == range.first_offset
-                    && !range.starts_foreign()
-                    && (!range.is_dense || range.resume_offset.is_none_or(|at| at == header.next_offset()))
-            });
+        let may_hide_marker = !(is_one_data_batch(file, range) || is_torn || loses_no_offset);
         let first_offset = (piece.has_start() || range.position > 0).then_some(range.first_offset);
         self.next_offset = range.resume_offset;
         let reason = if is_torn && is_readable { SkipReason::TornTail } else { SkipReason::Corrupt };
+        // Each of these means that the range has a batch with a valid checksum, whose offset or epoch is in question.
         let has_intact = range.doubt.is_some() || range.last_intact.is_some() || range.defect != Defect::Invalid;
         let cause = if range.gave_up {
             Some("the search for the next valid batch reached its limit".to_owned())
-        } else if has_intact && self.misfits.is_some() {
-            Some("its intact batches are exported with the offsets in their headers, those of transactions only with read_uncommitted".to_owned())
+        } else if has_intact && self.misfit_filter.is_some() {
+            let text = "its intact batches are exported with the offsets in their headers, \
+                        those of transactions only with read_uncommitted";
+            Some(text.to_owned())
         } else if is_readable {
-            range.doubt.map(RangeDoubt::readings)
+            range.doubt.map(RangeDoubt::readings_text)
         } else {
             Some("the disk has unreadable sectors here".to_owned())
         };
@@ -370,19 +374,30 @@ impl<'a> ExportReader<'a> {
                 file: Some(piece.path.clone()),
                 position: Some(range.position),
                 bytes: Some(range.len),
-                is_ambiguous: has_intact && self.misfits.is_none(),
+                is_ambiguous: has_intact && self.misfit_filter.is_none(),
                 cause,
                 ..Skipped::offsets(reason, first_offset, range.resume_offset)
             },
-            may_hide_marker: !(is_torn || loses_no_offset || is_one_data_batch),
+            may_hide_marker,
         })
     }
+}
+
+/// Checks whether the header at the start of a damaged range describes the whole range as one data batch. Bytes that
+/// may come from another log (`starts_foreign`) prove nothing.
+fn is_one_data_batch(file: &mut SegmentFile, range: &DamagedRange) -> bool {
+    let Some(header) = BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)) else { return false };
+    let may_be_marker = range.len == MARKER_BATCH_BYTES || header.attributes.is_control();
+    let start_fits = header.base_offset == range.first_offset && !range.starts_foreign();
+    // `is_dense` means that nothing before the range shows compaction, so offsets must be contiguous.
+    let end_fits = || !range.is_dense || range.resume_offset.is_none_or(|at| at == header.next_offset());
+    header.size() == range.len && !may_be_marker && start_fits && end_fits()
 }
 
 fn is_zeros(file: &mut SegmentFile, range: &DamagedRange) -> bool {
     let mut position = range.position;
     while position < range.end() {
-        let len = STEP.min(range.end() - position);
+        let len = PROGRESS_BYTES.min(range.end() - position);
         if !are_zeros(file.read(position, len)) {
             return false;
         }

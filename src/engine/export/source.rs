@@ -16,8 +16,8 @@ use crate::disk::{
     DiskAction, DiskEntryKind, DiskError, DiskView, FileStat, LogDirListing, ReadAt, ReadRateLimiter, Storage,
 };
 use crate::engine::backup::quarantine::with_suffix;
-use crate::engine::read::dir_facts::{read_whole, superseded_watermarks};
-use crate::engine::read::evidence::leftovers;
+use crate::engine::read::dir_facts::{find_stale_watermarks, read_whole};
+use crate::engine::read::evidence::orphan_index_bases;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, PartitionFile,
     RECOVERY_POINT_CHECKPOINT, leading_offset, segment_file_name,
@@ -26,11 +26,11 @@ use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::offset_index::OffsetEntry;
 use crate::format::time_index;
 use crate::format::txn_index::{self, AbortedTxn};
-use crate::log::{SegmentContext, SegmentSource, UsageKind, valid_at};
+use crate::log::{SegmentContext, SegmentSource, UsageKind, valid_header_at};
 use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
 /// A seek lands at least this many bytes before its offset, so that the records before it can be shown too.
-const SEEK_LEAD: i32 = 256 << 10;
+const SEEK_LEAD_BYTES: i32 = 256 << 10;
 
 /// The kinds of files that hold batches. At the same base offset, they are read in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,7 +68,7 @@ pub(crate) struct ExportCheckpoints {
     recovery_point: OffsetCheckpoint,
     cleaner: OffsetCheckpoint,
     /// The partitions whose high watermark belongs to a deleted directory.
-    superseded: BTreeSet<TopicPartition>,
+    stale_watermarks: BTreeSet<TopicPartition>,
 }
 
 impl ExportCheckpoints {
@@ -88,9 +88,9 @@ impl ExportCheckpoints {
         };
         let [log_start, high_watermark, recovery_point, cleaner] =
             [LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, CLEANER_CHECKPOINT].map(read);
-        let superseded = LogDirListing::read(storage, log_dir)
-            .map_or_default(|listing| superseded_watermarks(storage, &listing, &recovery_point, &BTreeMap::new()));
-        Self { log_start, high_watermark, recovery_point, cleaner, superseded }
+        let stale_watermarks = LogDirListing::read(storage, log_dir)
+            .map_or_default(|listing| find_stale_watermarks(storage, &listing, &recovery_point, &BTreeMap::new()));
+        Self { log_start, high_watermark, recovery_point, cleaner, stale_watermarks }
     }
 }
 
@@ -146,22 +146,9 @@ impl ExportSource {
         let listed = Self::entries(storage, dir)?;
         let len = |stat: &Result<FileStat, _>| stat.as_ref().map_or(0, |stat| stat.len);
         for (file, stat) in &listed {
-            // A backup is named `FILE~STATE`, or `FILE~STATE~FROM-TO` if it is a part of the file.
-            let mut parts = file.split('~');
-            let name = PartitionFile::parse(parts.next().unwrap_or_default());
-            let state = parts.next();
-            let from = parts.next().and_then(|range| range.split_once('-')?.0.parse().ok());
-            let is_state = |text: &str| {
-                !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || b"-~".contains(&byte))
-            };
-            if state.is_some() && !file.split_once('~').is_some_and(|(_, rest)| is_state(rest)) {
-                continue;
-            }
+            let Some((name, log_kind)) = parse_name(file) else { continue };
             let (base_offset, kind) = match name {
-                PartitionFile::Segment { offset, kind: FileKind::Log } if state.is_some() => {
-                    (offset, PieceKind::Backup(from.unwrap_or(0)))
-                }
-                PartitionFile::Segment { offset, kind: FileKind::Log } => (offset, PieceKind::Segment),
+                PartitionFile::Segment { offset, kind: FileKind::Log } => (offset, log_kind),
                 PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => (offset, PieceKind::Swap),
                 PartitionFile::Cleaned { offset, .. } => {
                     first_cleaned = first_cleaned.min(offset);
@@ -177,12 +164,13 @@ impl ExportSource {
         // As in Kafka, a `.cleaned` file marks each `.swap` from its offset on as unfinished.
         pieces.retain(|piece| piece.kind != PieceKind::Swap || piece.base_offset < first_cleaned);
         pieces.sort();
+        // Kafka's internal topics count as compacted even without an entry in the cleaner's checkpoint.
         let is_internal = UsageKind::of_dir(&DirName::Normal(partition.clone())) != UsageKind::Topics;
         let files = listed.iter().filter_map(|(file, stat)| {
             let stat = leading_offset(file).and(stat.as_ref().ok())?;
             Some((dir.join(file), (stat.inode, stat.len)))
         });
-        let is_superseded = checkpoints.superseded.contains(&partition);
+        let is_superseded = checkpoints.stale_watermarks.contains(&partition);
         Ok(Self {
             files: files.collect(),
             dir: dir.to_owned(),
@@ -192,13 +180,13 @@ impl ExportSource {
             high_watermark: if is_superseded { None } else { checkpoints.high_watermark.get(&partition) },
             recovery_point: checkpoints.recovery_point.get(&partition),
             dirty_from: checkpoints.cleaner.get(&partition).or(is_internal.then_some(Offset::ZERO)),
-            leftovers: leftovers(listed.iter().map(|(file, stat)| (file.as_str(), len(stat)))),
+            leftovers: orphan_index_bases(listed.iter().map(|(file, stat)| (file.as_str(), len(stat)))),
             partition,
         })
     }
 
     /// Lists the dir again. Returns `None` if that fails, or finds the same files.
-    pub(super) fn listed_again(&self, storage: &dyn Storage) -> Option<Self> {
+    pub(super) fn list_again(&self, storage: &dyn Storage) -> Option<Self> {
         let listed = Self::list(storage, &self.dir, self.partition.clone(), &ExportCheckpoints::default()).ok()?;
         let Self { keeps_ambiguous, log_start, high_watermark, recovery_point, dirty_from, .. } = *self;
         let again = Self { keeps_ambiguous, log_start, high_watermark, recovery_point, dirty_from, ..listed };
@@ -228,9 +216,8 @@ impl ExportSource {
         after.saturating_sub(1)
     }
 
-    /// Passes each part to `visit` with the base offset of its segment, until that breaks.
-    ///
-    /// It enters the segment with the index `first` shortly before `offset`. [`ExportPart::Gap`] shows that it skipped bytes.
+    /// Passes each part to `visit` with the base offset of its segment, until `visit` breaks. It enters the segment
+    /// with the index `first` shortly before `offset`. [`ExportPart::Gap`] shows that it skipped bytes.
     pub(crate) fn browse(
         &self,
         storage: &dyn Storage,
@@ -242,7 +229,7 @@ impl ExportSource {
         let mut reader = ExportReader::new(storage, limiter, self, first);
         reader.seek = Some(offset);
         loop {
-            let piece = self.pieces.get(reader.next).or(self.pieces.last());
+            let piece = self.pieces.get(reader.next_piece).or(self.pieces.last());
             let segment = piece.map_or(Offset::ZERO, |piece| piece.base_offset);
             let flow = reader.read_next(&mut |part| Ok(visit(segment, part)));
             if !flow.is_ok_and(|flow| flow.is_continue()) {
@@ -251,7 +238,7 @@ impl ExportSource {
         }
     }
 
-    fn index_of(&self, storage: &dyn Storage, piece: &ExportPiece, kind: FileKind) -> Vec<u8> {
+    fn read_index_file(&self, storage: &dyn Storage, piece: &ExportPiece, kind: FileKind) -> Vec<u8> {
         let path = self.dir.join(segment_file_name(piece.base_offset, kind));
         read_whole(storage, &path, limits::INDEX.bytes()).unwrap_or_default()
     }
@@ -260,14 +247,15 @@ impl ExportSource {
     pub(crate) fn offset_before(&self, storage: &dyn Storage, time: Timestamp) -> Offset {
         let mut offset = Offset::ZERO;
         for (index, piece) in self.pieces.iter().enumerate() {
-            let bytes = self.index_of(storage, piece, FileKind::TimeIndex);
+            let bytes = self.read_index_file(storage, piece, FileKind::TimeIndex);
             let entries = time_index::decode(&bytes).take_while(|entry| entry.timestamp.0 > 0);
             let earlier = entries.clone().take_while(|entry| entry.timestamp < time).last();
-            offset = (piece.base_offset).plus(earlier.map_or(0, |entry| entry.relative_offset.into()));
+            offset = piece.base_offset.plus(earlier.map_or(0, |entry| entry.relative_offset.into()));
             // After a crash, an index that was not flushed can lack its segment's largest timestamp.
             let next = self.next_base(index);
-            let is_complete = next.is_some() && next <= self.recovery_point;
-            if !(is_complete && earlier.is_some() && earlier == entries.last()) {
+            let is_flushed = next.is_some() && next <= self.recovery_point;
+            let is_wholly_earlier = is_flushed && earlier.is_some() && earlier == entries.last();
+            if !is_wholly_earlier {
                 break;
             }
         }
@@ -275,13 +263,14 @@ impl ExportSource {
     }
 
     /// Returns the aborted transactions that overlap `offsets`, as far as the `.txnindex` files list them.
-    pub(crate) fn aborted(&self, storage: &dyn Storage, offsets: Range<Offset>) -> Vec<AbortedTxn> {
+    pub(crate) fn aborted_transactions(&self, storage: &dyn Storage, offsets: Range<Offset>) -> Vec<AbortedTxn> {
         let mut found = Vec::new();
         for piece in self.pieces.iter().skip(self.segment_of(offsets.start)) {
-            for entry in txn_index::decode(&self.index_of(storage, piece, FileKind::TxnIndex)) {
+            for entry in txn_index::decode(&self.read_index_file(storage, piece, FileKind::TxnIndex)) {
                 if entry.last_offset >= offsets.start && entry.first_offset < offsets.end {
                     found.push(entry);
                 }
+                // Every transaction that began in `offsets` had ended by then, so no later entry overlaps them.
                 if entry.last_stable_offset >= offsets.end {
                     return found;
                 }
@@ -291,15 +280,27 @@ impl ExportSource {
     }
 }
 
+/// Returns what a file is or is a backup of, and its kind in case that is a segment; `None` for a malformed name.
+///
+/// A backup is named `FILE~INODE-MTIME`, with the suffix `~FROM-TO` if it has only the bytes from `FROM` to `TO`.
+fn parse_name(file: &str) -> Option<(PartitionFile, PieceKind)> {
+    let Some((original, suffix)) = file.split_once('~') else {
+        return Some((PartitionFile::parse(file), PieceKind::Segment));
+    };
+    let is_numeric = !suffix.is_empty() && suffix.bytes().all(|byte| byte.is_ascii_digit() || b"-~".contains(&byte));
+    let from = suffix.split('~').nth(1).and_then(|range| range.split_once('-')?.0.parse().ok());
+    is_numeric.then(|| (PartitionFile::parse(original), PieceKind::Backup(from.unwrap_or(0))))
+}
+
 /// A view of the disk that reads the files of a listing, also after a running broker has renamed them.
-pub(super) struct AsListed<'a> {
+pub(super) struct ListedView<'a> {
     storage: &'a dyn Storage,
     /// The inode and the length of each file.
     files: &'a BTreeMap<PathBuf, (u64, u64)>,
     is_outdated: AtomicBool,
 }
 
-impl<'a> AsListed<'a> {
+impl<'a> ListedView<'a> {
     pub(super) fn new(storage: &'a dyn Storage, files: &'a BTreeMap<PathBuf, (u64, u64)>) -> Self {
         Self { storage, files, is_outdated: AtomicBool::new(false) }
     }
@@ -310,7 +311,7 @@ impl<'a> AsListed<'a> {
     }
 }
 
-impl DiskView for AsListed<'_> {
+impl DiskView for ListedView<'_> {
     fn base(&self) -> &dyn Storage {
         self.storage
     }
@@ -330,7 +331,7 @@ impl DiskView for AsListed<'_> {
                 return self.storage.open(&renamed);
             }
         }
-        // Some file systems have no stable inode numbers.
+        // Some file systems have no stable inode numbers, so only another length proves a replacement.
         let is_replaced = now.is_some_and(|stat| stat.len != len);
         if is_replaced || opened.as_ref().is_err_and(DiskError::is_not_found) {
             self.is_outdated.store(true, Ordering::Relaxed);
@@ -344,7 +345,7 @@ impl DiskView for AsListed<'_> {
 }
 
 /// Returns the position and the base offset of an intact batch shortly before `offset`, if the index names one.
-pub(super) fn entry_before(
+pub(super) fn indexed_batch_before(
     segment: &SegmentContext,
     file: &mut impl SegmentSource,
     offset: Offset,
@@ -352,11 +353,11 @@ pub(super) fn entry_before(
     let offset_of = |entry: &OffsetEntry| segment.base_offset.plus(entry.relative_offset.into());
     let count = segment.index.partition_point(|entry| offset_of(entry) < offset);
     let entries = segment.index.get(..count)?;
-    let limit = entries.last()?.position.saturating_sub(SEEK_LEAD);
+    let limit = entries.last()?.position.saturating_sub(SEEK_LEAD_BYTES);
     let mut earlier = entries.iter().rev().skip_while(|entry| entry.position > limit);
     earlier.find_map(|entry| {
         let position = u64::try_from(entry.position).ok()?;
-        let header = valid_at(file, position, segment.len)?;
+        let header = valid_header_at(file, position, segment.len)?;
         // No checksum covers the base offset, so the index must agree with it.
         let is_confirmed = (segment.base_offset..=offset_of(entry)).contains(&header.base_offset);
         is_confirmed.then_some((position, header.base_offset))

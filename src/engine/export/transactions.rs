@@ -1,10 +1,10 @@
 //! Finds out how each transaction ended, by reading ahead to its marker.
 //!
-//! The `.txnindex` files are not used: a crash leaves them incomplete, and the quarantine may lack them. A marker decides
-//! a batch only if no damage that could hide another marker is between the two.
+//! The `.txnindex` files are not used: a crash leaves them incomplete, and a backup may lack them. A marker decides a
+//! batch only if no *loss* is between the two: damage or a gap that could hide another marker.
 //!
-//! A segment that `quarantine save` has kept can end inside a transaction. The markers from the rest of its log are
-//! then in a file of their own.
+//! A *piece* is one file to read, usually a segment. One that `quarantine save` has backed up can end inside a
+//! transaction. The markers from the rest of its log are then in a file of their own.
 
 use std::collections::VecDeque;
 use std::io;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use foldhash::{HashMap, HashSet};
 
 use super::reader::{ExportPart, ExportReader};
-use super::source::{AsListed, ExportPiece, PieceKind};
+use super::source::{ExportPiece, ListedView, PieceKind};
 use super::{ExportSink, ExportSource};
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::backup::quarantine::with_suffix;
@@ -25,13 +25,13 @@ use crate::format::producer_snapshot;
 use crate::format::record_batch::{BatchHeader, UncheckedBatch};
 use crate::terms::{Offset, ProducerId, limits};
 
-/// Kafka writes an empty snapshot if it finds none after a clean shutdown. Segments of at most this size are read to
-/// confirm one. Most empty snapshots are right, and if another is not, the export reports an unknown outcome.
+/// An empty producer snapshot can be wrong, because Kafka writes one if it finds none after a clean shutdown. Up to
+/// this many bytes of segments are read to check it. Beyond that it is believed, at the risk of an unknown outcome.
 const MAX_BYTES_TO_CONFIRM: u64 = 16 << 20;
 
 /// Why the batches of a transaction are not committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Uncommitted {
+pub(super) enum UncommittedReason {
     Aborted,
     /// The log ends before its marker.
     Open,
@@ -43,26 +43,25 @@ pub(super) enum Uncommitted {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct UncommittedBatches {
     pub(super) offsets: Range<Offset>,
-    pub(super) why: Uncommitted,
+    pub(super) why: UncommittedReason,
 }
 
 #[derive(Debug, Default)]
 struct ProducerOutcomes {
     /// The offsets since the producer's last marker, and the number of losses before them.
     pending: Option<(Range<Offset>, u64)>,
-    /// The outcome of every batch below this offset is known.
-    decided: Offset,
-    /// In ascending order. Committed transactions take no memory.
-    excluded: VecDeque<UncommittedBatches>,
+    decided_below: Offset,
+    /// These are in ascending order. Committed transactions take no memory.
+    uncommitted: VecDeque<UncommittedBatches>,
 }
 
 impl ProducerOutcomes {
     /// Ends the pending batches. `None` commits them. If something was lost after them, the outcome is unknown.
-    fn settle(&mut self, why: Option<Uncommitted>, losses: u64) {
+    fn end_pending(&mut self, why: Option<UncommittedReason>, losses: u64) {
         if let Some((offsets, losses_before)) = self.pending.take() {
-            self.decided = offsets.end;
-            let why = if losses == losses_before { why } else { Some(Uncommitted::Unknown) };
-            self.excluded.extend(why.map(|why| UncommittedBatches { offsets, why }));
+            self.decided_below = offsets.end;
+            let why = if losses == losses_before { why } else { Some(UncommittedReason::Unknown) };
+            self.uncommitted.extend(why.map(|why| UncommittedBatches { offsets, why }));
         }
     }
 }
@@ -71,30 +70,29 @@ impl ProducerOutcomes {
 #[derive(Debug, Default)]
 struct LookaheadProducers {
     by_id: HashMap<ProducerId, ProducerOutcomes>,
-    /// The number of losses so far that may hide a marker.
-    losses: u64,
+    losses_so_far: u64,
 }
 
 impl LookaheadProducers {
-    fn take(&mut self, header: &BatchHeader, bytes: &[u8]) {
+    fn add_batch(&mut self, header: &BatchHeader, bytes: &[u8]) {
         if !is_marker(header) && !is_transactional_data(header) {
             return;
         }
-        let losses = self.losses;
+        let losses = self.losses_so_far;
         let producer = self.by_id.entry(header.producer_id).or_default();
         if is_marker(header) {
             let why = match decode_end_txn_marker(bytes).ok().flatten().map(|marker| marker.control_type) {
                 Some(ControlType::Commit) => None,
-                Some(ControlType::Abort) => Some(Uncommitted::Aborted),
-                _ => Some(Uncommitted::Unknown),
+                Some(ControlType::Abort) => Some(UncommittedReason::Aborted),
+                _ => Some(UncommittedReason::Unknown),
             };
-            producer.settle(why, losses);
+            producer.end_pending(why, losses);
             return;
         }
         match &mut producer.pending {
-            Some((offsets, before)) if *before == losses => offsets.end = header.next_offset(),
+            Some((offsets, losses_before)) if *losses_before == losses => offsets.end = header.next_offset(),
             _ => {
-                producer.settle(Some(Uncommitted::Unknown), losses);
+                producer.end_pending(Some(UncommittedReason::Unknown), losses);
                 producer.pending = Some((header.base_offset..header.next_offset(), losses));
             }
         }
@@ -123,27 +121,28 @@ impl<'a> Lookahead<'a> {
 
     /// Returns why a batch of the piece with the index `piece` is not committed, or `None` if it is. Batches must be
     /// asked for in ascending order.
-    pub(super) fn excluded(
+    pub(super) fn find_uncommitted(
         &mut self,
         piece: usize,
         header: &BatchHeader,
         sink: &mut dyn ExportSink,
     ) -> io::Result<Option<UncommittedBatches>> {
-        if self.reader.next < piece {
+        // If the export has passed the lookahead, skip the pieces in between, since they had no batch to decide.
+        if self.reader.next_piece < piece {
             *self = Self::new(self.reader.fork(piece));
         }
         let offset = header.base_offset;
         loop {
             let producer = self.producers.by_id.get_mut(&header.producer_id);
-            if let Some(ProducerOutcomes { excluded, .. }) = producer.filter(|producer| producer.decided > offset) {
-                while excluded.pop_front_if(|transaction| transaction.offsets.end <= offset).is_some() {}
-                return Ok(excluded.front().filter(|transaction| transaction.offsets.contains(&offset)).cloned());
+            if let Some(producer) = producer.filter(|producer| producer.decided_below > offset) {
+                let uncommitted = &mut producer.uncommitted;
+                while uncommitted.pop_front_if(|transaction| transaction.offsets.end <= offset).is_some() {}
+                return Ok(uncommitted.front().filter(|transaction| transaction.offsets.contains(&offset)).cloned());
             }
             if self.has_ended {
                 // The second read did not find this batch, so the file has changed.
                 let offsets = offset..header.next_offset();
-                let why = Uncommitted::Unknown;
-                return Ok(Some(UncommittedBatches { offsets, why }));
+                return Ok(Some(UncommittedBatches { offsets, why: UncommittedReason::Unknown }));
             }
             self.read_next(&mut || sink.progress(0))?;
         }
@@ -151,13 +150,13 @@ impl<'a> Lookahead<'a> {
 
     fn read_next(&mut self, on_progress: &mut dyn FnMut()) -> io::Result<()> {
         let source = self.reader.source;
-        let piece = source.pieces.get(self.reader.next);
+        let piece = source.pieces.get(self.reader.next_piece);
         let producers = &mut self.producers;
         let flow = self.reader.read_next(&mut |part| {
             match part {
-                ExportPart::Batch { header, bytes, .. } => producers.take(header, bytes),
-                ExportPart::Lost { may_hide_marker, .. } => producers.losses += u64::from(may_hide_marker),
-                ExportPart::Gap => producers.losses += 1,
+                ExportPart::Batch { header, bytes, .. } => producers.add_batch(header, bytes),
+                ExportPart::Lost { may_hide_marker, .. } => producers.losses_so_far += u64::from(may_hide_marker),
+                ExportPart::Gap => producers.losses_so_far += 1,
                 ExportPart::Progress(_) => on_progress(),
                 ExportPart::Legacy { .. } => {}
             }
@@ -166,19 +165,20 @@ impl<'a> Lookahead<'a> {
         if flow.is_break() {
             self.has_ended = true;
             // The backup of a plan does not show whether the log went on after it.
-            producers.losses +=
-                u64::from(source.pieces.last().is_some_and(|piece| matches!(piece.kind, PieceKind::Backup(_))));
+            let ends_in_backup = source.pieces.last().is_some_and(|piece| matches!(piece.kind, PieceKind::Backup(_)));
+            producers.losses_so_far += u64::from(ends_in_backup);
             for producer in producers.by_id.values_mut() {
-                producer.settle(Some(Uncommitted::Open), producers.losses);
+                producer.end_pending(Some(UncommittedReason::Open), producers.losses_so_far);
             }
         } else if let Some(piece) = piece {
-            self.take_saved_markers(piece);
+            self.add_saved_markers(piece);
         }
         Ok(())
     }
 
-    /// Ends the transactions whose markers were saved with `piece`. The log went on, so no other one counts as open.
-    fn take_saved_markers(&mut self, piece: &ExportPiece) {
+    /// Ends the transactions whose markers were saved with `piece`. The segments after it were not saved and count as a
+    /// loss, so a transaction that is still pending gets an unknown outcome instead of being open.
+    fn add_saved_markers(&mut self, piece: &ExportPiece) {
         let path = markers_path(&self.reader.source.dir, piece.base_offset);
         let markers = match read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()) {
             Err(error) if error.is_not_found() => return,
@@ -188,10 +188,10 @@ impl<'a> Lookahead<'a> {
         while let Ok((batch, after)) = UncheckedBatch::split_first(rest)
             && let Ok(batch) = batch.check_crc()
         {
-            self.producers.take(batch.header(), batch.bytes());
+            self.producers.add_batch(batch.header(), batch.bytes());
             rest = after;
         }
-        self.producers.losses += 1;
+        self.producers.losses_so_far += 1;
     }
 }
 
@@ -210,7 +210,7 @@ impl ExportSource {
         limiter: &ReadRateLimiter,
         is_saved: impl Fn(Offset) -> bool,
     ) -> io::Result<Vec<(Offset, Vec<u8>)>> {
-        let storage = &AsListed::new(storage, &self.files);
+        let storage = &ListedView::new(storage, &self.files);
         let reader = ExportReader::new(storage, limiter, self, 0);
         let mut found = Vec::new();
         let mut end = 0;
@@ -229,9 +229,9 @@ impl ExportSource {
 }
 
 /// Returns the producers with an open transaction before the piece `end`, which begins at `offset`. The batches are
-/// read only if the snapshot does not tell.
+/// read only if the producer snapshot at `offset` is unreadable, or is empty and cheap to check.
 fn open_producers(reader: ExportReader<'_>, end: usize, offset: Offset) -> io::Result<HashSet<ProducerId>> {
-    let pieces = reader.source.pieces.get(reader.next..end).unwrap_or_default();
+    let pieces = reader.source.pieces.get(reader.next_piece..end).unwrap_or_default();
     let is_small = pieces.iter().map(|piece| piece.len).sum::<u64>() <= MAX_BYTES_TO_CONFIRM;
     let path = reader.source.dir.join(segment_file_name(offset, FileKind::Snapshot));
     if let Ok(bytes) = read_whole(reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes())
@@ -241,11 +241,11 @@ fn open_producers(reader: ExportReader<'_>, end: usize, offset: Offset) -> io::R
         let open = entries.iter().filter(|entry| entry.current_txn_first_offset.is_some());
         return Ok(open.map(|entry| entry.producer_id).collect());
     }
-    let mut walk = Lookahead::new(reader);
-    while walk.reader.next < end {
-        walk.read_next(&mut || {})?;
+    let mut lookahead = Lookahead::new(reader);
+    while lookahead.reader.next_piece < end {
+        lookahead.read_next(&mut || {})?;
     }
-    let open = walk.producers.by_id.into_iter().filter(|(_, producer)| producer.pending.is_some());
+    let open = lookahead.producers.by_id.into_iter().filter(|(_, producer)| producer.pending.is_some());
     Ok(open.map(|(id, _)| id).collect())
 }
 

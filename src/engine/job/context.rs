@@ -1,4 +1,5 @@
-//! The state that a job shares with its observers: progress counters, the cancellation flag and the event sink.
+//! The state that the threads of a *job* (making a plan, or applying one) share with whoever watches it: progress
+//! counters, the cancellation flag and the event sink.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -7,20 +8,19 @@ use std::sync::{Mutex, OnceLock};
 use crate::engine::{DirProgress, EngineError, JobEvent, Phase, Progress, lock};
 
 /// Receives a job's events from any of its threads.
-pub(in crate::engine) type Emit = Box<dyn FnMut(JobEvent) + Send>;
+pub(in crate::engine) type EventSink = Box<dyn FnMut(JobEvent) + Send>;
 
-/// The state that all threads of one job share.
 pub(in crate::engine) struct JobContext {
     cancelled: AtomicBool,
     phase: Mutex<Phase>,
     steps_done: AtomicU64,
     steps_total: AtomicU64,
     dirs: Vec<DirCounters>,
-    emit: Mutex<Emit>,
+    emit: Mutex<EventSink>,
     /// The bytes that a cleanup was measured to free.
-    pub(in crate::engine) freed: OnceLock<u64>,
-    /// Whether a cleanup stopped because no space came back.
-    pub(in crate::engine) stalled: AtomicBool,
+    pub(in crate::engine) freed_bytes: OnceLock<u64>,
+    /// Whether a cleanup stopped because deleting files freed no space.
+    pub(in crate::engine) has_stalled: AtomicBool,
     /// Whether the plan only shows if a suggested repair would work. One check makes many such plans, so their scans
     /// are not logged.
     pub(in crate::engine) is_trial: bool,
@@ -32,13 +32,13 @@ pub(in crate::engine) struct DirCounters {
     pub(in crate::engine) bytes_done: AtomicU64,
     /// Total bytes to read. A scan sets it before it starts, and only lowers it at its end.
     pub(in crate::engine) bytes_total: AtomicU64,
-    pub(in crate::engine) logs_done: AtomicU64,
-    pub(in crate::engine) logs_total: AtomicU64,
+    pub(in crate::engine) partitions_done: AtomicU64,
+    pub(in crate::engine) partitions_total: AtomicU64,
 }
 
 impl JobContext {
     /// Creates the context with one set of counters for each of `log_dirs`, in order.
-    pub(in crate::engine) fn new(log_dirs: &[PathBuf], emit: Emit) -> Self {
+    pub(in crate::engine) fn new(log_dirs: &[PathBuf], emit: EventSink) -> Self {
         let dirs = log_dirs.iter().map(|dir| DirCounters { log_dir: dir.clone(), ..DirCounters::default() }).collect();
         Self {
             cancelled: AtomicBool::new(false),
@@ -47,8 +47,8 @@ impl JobContext {
             steps_total: AtomicU64::new(0),
             dirs,
             emit: Mutex::new(emit),
-            freed: OnceLock::new(),
-            stalled: AtomicBool::new(false),
+            freed_bytes: OnceLock::new(),
+            has_stalled: AtomicBool::new(false),
             is_trial: false,
         }
     }
@@ -61,21 +61,15 @@ impl JobContext {
         self.cancelled.load(Ordering::Relaxed)
     }
 
-    /// Returns an error if the job was asked to stop.
-    pub(in crate::engine) fn check(&self) -> Result<(), EngineError> {
-        if self.is_cancelled() {
-            return Err(EngineError::Cancelled);
-        }
-        Ok(())
+    pub(in crate::engine) fn check_not_cancelled(&self) -> Result<(), EngineError> {
+        if self.is_cancelled() { Err(EngineError::Cancelled) } else { Ok(()) }
     }
 
     pub(in crate::engine) fn emit(&self, event: JobEvent) {
-        let mut emit = lock(&self.emit);
-        emit(event);
+        lock(&self.emit)(event);
     }
 
-    /// Sets the phase and emits the matching event.
-    pub(in crate::engine) fn enter(&self, phase: Phase) {
+    pub(in crate::engine) fn enter_phase(&self, phase: Phase) {
         *lock(&self.phase) = phase;
         self.emit(JobEvent::Phase { phase });
     }
@@ -91,37 +85,37 @@ impl JobContext {
     /// Sets the counters of the log dirs back to zero, before a scan is repeated.
     pub(in crate::engine) fn restart_counters(&self) {
         for dir in &self.dirs {
-            for counter in [&dir.bytes_done, &dir.bytes_total, &dir.logs_done, &dir.logs_total] {
+            for counter in [&dir.bytes_done, &dir.bytes_total, &dir.partitions_done, &dir.partitions_total] {
                 counter.store(0, Ordering::Relaxed);
             }
         }
     }
 
-    /// Lowers the estimated totals to the bytes actually read, at the end of a scan.
-    pub(in crate::engine) fn settle_totals(&self) {
+    /// Call this at the end of a scan, whose totals were estimates.
+    pub(in crate::engine) fn lower_totals_to_bytes_read(&self) {
         for dir in &self.dirs {
             let done = dir.bytes_done.load(Ordering::Relaxed);
             dir.bytes_total.fetch_min(done, Ordering::Relaxed);
         }
     }
 
-    pub(in crate::engine) fn dir(&self, index: usize) -> Option<&DirCounters> {
+    pub(in crate::engine) fn dir_counters(&self, index: usize) -> Option<&DirCounters> {
         self.dirs.get(index)
     }
 
     pub(in crate::engine) fn progress(&self) -> Progress {
-        let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let dirs = self.dirs.iter().map(|dir| DirProgress {
             log_dir: dir.log_dir.clone(),
-            bytes_done: of(&dir.bytes_done).min(of(&dir.bytes_total)),
-            bytes_total: of(&dir.bytes_total),
-            logs_done: of(&dir.logs_done),
-            logs_total: of(&dir.logs_total),
+            bytes_done: load(&dir.bytes_done).min(load(&dir.bytes_total)),
+            bytes_total: load(&dir.bytes_total),
+            logs_done: load(&dir.partitions_done),
+            logs_total: load(&dir.partitions_total),
         });
         Progress {
             phase: *lock(&self.phase),
-            steps_done: of(&self.steps_done),
-            steps_total: of(&self.steps_total),
+            steps_done: load(&self.steps_done),
+            steps_total: load(&self.steps_total),
             dirs: dirs.collect(),
         }
     }
@@ -149,7 +143,7 @@ mod tests {
             Phase::HandingOver,
             Phase::Ended,
         ] {
-            context.enter(phase);
+            context.enter_phase(phase);
             assert_eq!(context.progress().phase, phase);
         }
     }

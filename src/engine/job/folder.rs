@@ -9,7 +9,7 @@
 //! | `events.jsonl` | the job, appended | events, one JSON line each |
 //! | `stop` | any process | empty; asks the job to stop after its current step |
 //! | `freed` | the job of a cleanup, before its last event | the measured gain in bytes |
-//! | `stalled` | the same | empty; the job stopped because no space came back |
+//! | `stalled` | the job of a cleanup | empty; the job stopped because deleting files freed no space |
 //! | `outcome` | the job, last, by a rename | the job's result |
 //! | `stderr` | the job | panic output |
 //!
@@ -31,7 +31,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::process::ProcessId;
+use super::process::JobProcess;
 use super::spec::{JobId, JobSpec};
 use crate::disk::{BrokerUser, DiskAction, DiskError, files};
 use crate::engine::store::plan_store::{create_dirs, replace_synced, write_synced};
@@ -42,13 +42,15 @@ const PROGRESS_MAGIC: &[u8; 8] = b"KRPROG01";
 const PROGRESS_HEADER_LEN: usize = 20;
 /// Bytes reserved for the counters of one log dir, not counting its path.
 const BYTES_PER_DIR: usize = 256;
+/// How often a reader tries to get `progress` in one piece.
+const PROGRESS_READ_ATTEMPTS: usize = 50;
 
 /// The contents of `spec.json`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::engine) struct SpecFile {
     #[serde(flatten)]
     pub(in crate::engine) spec: JobSpec,
-    /// The user that the broker's service names.
+    /// The user that the broker's service runs as. The files that the job creates belong to that user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(in crate::engine) broker_user: Option<BrokerUser>,
 }
@@ -67,7 +69,7 @@ impl JobDir {
         spec: &JobSpec,
         broker_user: Option<BrokerUser>,
     ) -> Result<(JobId, Self), EngineError> {
-        let file = SpecFile { spec: spec.clone(), broker_user };
+        let spec_file = SpecFile { spec: spec.clone(), broker_user };
         let jobs = jobs_dir(state_dir);
         create_dirs(&jobs)?;
         for number in 0.. {
@@ -79,8 +81,8 @@ impl JobDir {
                 Ok(()) => {
                     let lock = File::open(&dir).ok().filter(|file| file.try_lock().is_ok());
                     let this = Self { dir, _lock: lock.map(Arc::new) };
-                    let path = this.file("spec.json");
-                    let text = serde_json::to_vec(&file).map_err(|error| EngineError::damaged(&path, &error))?;
+                    let path = this.path_of("spec.json");
+                    let text = serde_json::to_vec(&spec_file).map_err(|error| EngineError::damaged(&path, &error))?;
                     write_synced(&path, &text)?;
                     return Ok((id, this));
                 }
@@ -102,82 +104,76 @@ impl JobDir {
         self.dir.parent()?.parent()
     }
 
-    pub(in crate::engine) fn file(&self, name: &str) -> PathBuf {
+    pub(in crate::engine) fn path_of(&self, name: &str) -> PathBuf {
         self.dir.join(name)
     }
 
-    pub(in crate::engine) fn spec(&self) -> Result<JobSpec, EngineError> {
-        Ok(self.spec_file()?.spec)
+    pub(in crate::engine) fn read_spec(&self) -> Result<JobSpec, EngineError> {
+        Ok(self.read_spec_file()?.spec)
     }
 
-    pub(in crate::engine) fn spec_file(&self) -> Result<SpecFile, EngineError> {
-        let path = self.file("spec.json");
+    pub(in crate::engine) fn read_spec_file(&self) -> Result<SpecFile, EngineError> {
+        let path = self.path_of("spec.json");
         let text = std::fs::read(&path).map_err(DiskError::of(DiskAction::Read, &path))?;
         serde_json::from_slice(&text).map_err(|error| EngineError::damaged(&path, &error))
     }
 
-    /// Records the process that runs the job.
     pub(in crate::engine) fn write_pid(&self, pid: u32) -> Result<(), DiskError> {
-        let text = ProcessId::of(pid).map(ProcessId::to_text);
+        let text = JobProcess::find(pid).map(JobProcess::to_text);
         // Both the parent and the job write this file, and a reader must never see it half-written.
-        let temp = self.file(&format!("pid.{}", std::process::id()));
-        replace_synced(&self.file("pid"), &temp, text.unwrap_or_default().as_bytes())
+        let temp = self.path_of(&format!("pid.{}", std::process::id()));
+        replace_synced(&self.path_of("pid"), &temp, text.unwrap_or_default().as_bytes())
     }
 
     /// Checks whether the folder's creator is still about to record the job's process.
     pub(in crate::engine) fn is_starting(&self) -> bool {
         let is_locked = |file: File| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock));
-        !self.file("pid").exists() && File::open(&self.dir).is_ok_and(is_locked)
+        !self.path_of("pid").exists() && File::open(&self.dir).is_ok_and(is_locked)
     }
 
-    /// Releases the creator's lock.
-    pub(in crate::engine) fn started(self) -> Self {
+    /// Releases the creator's lock, once the `pid` file shows that the job is running.
+    pub(in crate::engine) fn release_start_lock(self) -> Self {
         Self { dir: self.dir, _lock: None }
     }
 
-    /// Returns the job's process, if it is still running.
-    pub(in crate::engine) fn running(&self) -> Option<ProcessId> {
-        let text = std::fs::read_to_string(self.file("pid")).ok()?;
-        ProcessId::parse(&text).filter(|process| process.is_running())
+    pub(in crate::engine) fn running_process(&self) -> Option<JobProcess> {
+        let text = std::fs::read_to_string(self.path_of("pid")).ok()?;
+        JobProcess::parse(&text).filter(|process| process.is_running())
     }
 
     /// Reads the job's outcome; `None` if it has not recorded one.
-    pub(in crate::engine) fn outcome(&self) -> Option<JobOutcome> {
-        let text = std::fs::read(self.file("outcome")).ok()?;
+    pub(in crate::engine) fn read_outcome(&self) -> Option<JobOutcome> {
+        let text = std::fs::read(self.path_of("outcome")).ok()?;
         serde_json::from_slice(&text).ok()
     }
 
     /// Writes the job's outcome atomically.
     pub(in crate::engine) fn write_outcome(&self, outcome: &JobOutcome) -> Result<(), EngineError> {
-        let path = self.file("outcome");
+        let path = self.path_of("outcome");
         let text = serde_json::to_vec(outcome).map_err(|error| EngineError::damaged(&path, &error))?;
-        Ok(replace_synced(&path, &self.file("outcome.tmp"), &text)?)
+        Ok(replace_synced(&path, &self.path_of("outcome.tmp"), &text)?)
     }
 
     /// Asks the job to stop after its current step.
     pub(in crate::engine) fn request_stop(&self) -> Result<(), DiskError> {
-        write_synced(&self.file("stop"), b"")
+        write_synced(&self.path_of("stop"), b"")
     }
 
     pub(in crate::engine) fn stop_requested(&self) -> bool {
-        self.file("stop").exists()
+        self.path_of("stop").exists()
     }
 }
 
-/// Returns `STATE/jobs`.
 pub(crate) fn jobs_dir(state_dir: &Path) -> PathBuf {
     state_dir.join("jobs")
 }
 
 /// Builds an id that sorts by time, such as `20261130T101500-7f3a91c2`. Duplicates get a suffix: `-2`, `-3` and so on.
-fn job_id(started_at: Timestamp, plan: &str, number: u32) -> JobId {
+fn job_id(started_at: Timestamp, plan: &str, duplicates: u32) -> JobId {
     let time: String =
         started_at.rfc3339().chars().take_while(|c| *c != '.').filter(char::is_ascii_alphanumeric).collect();
     let plan: String = plan.chars().take(8).collect();
-    JobId(match number {
-        0 => format!("{time}-{plan}"),
-        taken => format!("{time}-{plan}-{}", taken + 1),
-    })
+    JobId(if duplicates == 0 { format!("{time}-{plan}") } else { format!("{time}-{plan}-{}", duplicates + 1) })
 }
 
 #[derive(Debug)]
@@ -187,14 +183,14 @@ pub(in crate::engine) struct ProgressFile {
 }
 
 impl ProgressFile {
-    /// Creates the file, large enough for what `first` will grow to.
-    pub(in crate::engine) fn create(path: &Path, first: &Progress) -> Result<Self, DiskError> {
+    /// Creates the file with `initial` in it, and with space for the counters to grow.
+    pub(in crate::engine) fn create(path: &Path, initial: &Progress) -> Result<Self, DiskError> {
         // JSON escaping can turn one byte of a path into six characters.
-        let paths: usize = first.dirs.iter().map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len()).sum();
+        let paths: usize = initial.dirs.iter().map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len()).sum();
         let size = (PROGRESS_HEADER_LEN + BYTES_PER_DIR + paths).next_multiple_of(4096);
-        let file = files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+        let file = files::create(path, files::PRIVATE_MODE).map_err(DiskError::of(DiskAction::Create, path))?;
         let this = Self { file, size };
-        this.write(first).map_err(DiskError::of(DiskAction::Write, path))?;
+        this.write(initial).map_err(DiskError::of(DiskAction::Write, path))?;
         Ok(this)
     }
 
@@ -213,7 +209,7 @@ impl ProgressFile {
 
 /// Reads the counters; `None` if the file is missing or was half-written on every attempt.
 pub(in crate::engine) fn read_progress(path: &Path) -> Option<Progress> {
-    (0..50).find_map(|_| decode_progress(&std::fs::read(path).ok()?))
+    (0..PROGRESS_READ_ATTEMPTS).find_map(|_| decode_progress(&std::fs::read(path).ok()?))
 }
 
 fn decode_progress(bytes: &[u8]) -> Option<Progress> {
@@ -251,22 +247,22 @@ mod tests {
         assert_eq!(first.to_string(), "20261130T101500-7f3a91c2");
         assert_eq!(second.to_string(), "20261130T101500-7f3a91c2-2");
         assert!(first.to_string().parse::<JobId>().is_ok());
-        assert_eq!(dir.spec().unwrap(), spec());
+        assert_eq!(dir.read_spec().unwrap(), spec());
     }
 
     #[test]
     fn an_outcome_and_a_stop_are_seen() {
         let state = tempfile::tempdir().unwrap();
         let (id, dir) = JobDir::create(state.path(), &spec(), None).unwrap();
-        assert_eq!(dir.outcome(), None);
+        assert_eq!(dir.read_outcome(), None);
         assert!(!dir.stop_requested());
         dir.request_stop().unwrap();
         dir.write_outcome(&JobOutcome::Stopped).unwrap();
         let dir = JobDir::open(state.path(), &id).unwrap();
         assert!(dir.stop_requested());
-        assert_eq!(dir.outcome(), Some(JobOutcome::Stopped));
+        assert_eq!(dir.read_outcome(), Some(JobOutcome::Stopped));
         dir.write_pid(std::process::id()).unwrap();
-        assert!(dir.running().is_some());
+        assert!(dir.running_process().is_some());
     }
 
     #[test]

@@ -15,7 +15,7 @@ use serde::Deserialize;
 
 use super::folder::{JobDir, jobs_dir, read_progress};
 use super::spec::{JobId, JobSpec};
-use crate::disk::{BrokerUser, DiskAction, DiskError, changes_forbidden, files, if_exists};
+use crate::disk::{BrokerUser, DiskAction, DiskError, files, if_exists, read_only_reason};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::store::plan_store::{StoredPlan, file_names};
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
@@ -97,23 +97,23 @@ impl JobHandle {
 
     /// Returns the path of the job's `stderr` file, which receives panic output.
     pub fn stderr_path(&self) -> PathBuf {
-        self.dir.file("stderr")
+        self.dir.path_of("stderr")
     }
 
     /// Returns the bytes that a cleanup was measured to free, once the job has ended.
-    pub(crate) fn freed(&self) -> Option<u64> {
-        let text = std::fs::read_to_string(self.dir.file("freed")).ok()?;
+    pub(crate) fn freed_bytes(&self) -> Option<u64> {
+        let text = std::fs::read_to_string(self.dir.path_of("freed")).ok()?;
         text.strip_suffix('\n')?.parse().ok()
     }
 
     /// Returns the updates since the last call, without blocking.
     pub fn tail(&mut self) -> Result<JobUpdates, EngineError> {
-        self.tail_of(|line| serde_json::from_slice(line))
+        self.tail_with(|line| serde_json::from_slice(line))
     }
 
     /// Like [`Self::tail`], but parses only the fields that a progress display needs, and only the tag of a step event.
     pub fn brief_tail(&mut self) -> Result<JobUpdates<BriefEvent>, EngineError> {
-        self.tail_of(|line| {
+        self.tail_with(|line| {
             // Step events are the most frequent and the longest lines.
             let is_step = line.starts_with(br#"{"event":"step","#);
             serde_json::from_slice(if is_step { br#"{"event":"step"}"# } else { line })
@@ -147,16 +147,17 @@ impl JobHandle {
         {
             self.child = None;
         }
-        match state_of(&self.dir) {
+        match read_state(&self.dir) {
+            // Our child is alive, even if its `pid` file could not be written.
             JobState::Killed if self.child.is_some() => JobState::Running,
             state => state,
         }
     }
 
-    fn tail_of<E>(&mut self, decode: Decode<E>) -> Result<JobUpdates<E>, EngineError> {
+    fn tail_with<E>(&mut self, decode: Decode<E>) -> Result<JobUpdates<E>, EngineError> {
         // Read the state first: if the job has ended, its last events are then in the file.
         let state = self.state();
-        let events = match self.new_events(decode) {
+        let events = match self.read_new_events(decode) {
             // Keep watching a job that is changing files. The next poll reads these events again.
             Err(error) if state == JobState::Running => {
                 tracing::trace!(target: "engine", error = %error.sentence(), "Cannot read the job events. Retrying");
@@ -164,11 +165,11 @@ impl JobHandle {
             }
             events => events?,
         };
-        Ok(JobUpdates { events, progress: read_progress(&self.dir.file("progress")), state })
+        Ok(JobUpdates { events, progress: read_progress(&self.dir.path_of("progress")), state })
     }
 
-    fn new_events<E>(&mut self, decode: Decode<E>) -> Result<Vec<E>, EngineError> {
-        let path = self.dir.file("events.jsonl");
+    fn read_new_events<E>(&mut self, decode: Decode<E>) -> Result<Vec<E>, EngineError> {
+        let path = self.dir.path_of("events.jsonl");
         let Some(mut file) = if_exists(File::open(&path).map_err(DiskError::of(DiskAction::Open, &path)))? else {
             return Ok(Vec::new());
         };
@@ -177,14 +178,15 @@ impl JobHandle {
             .and_then(|_| file.read_to_end(&mut bytes))
             .map_err(DiskError::of(DiskAction::Read, &path))?;
         let mut events = Vec::new();
-        let mut whole = 0;
+        // The job may still be writing the last line, so a line without its newline is left for the next call.
+        let mut line_start = 0;
         for end in memchr::memchr_iter(b'\n', &bytes) {
-            if let Some(line) = bytes.get(whole..end).filter(|line| !line.is_empty()) {
+            if let Some(line) = bytes.get(line_start..end).filter(|line| !line.is_empty()) {
                 events.push(decode(line).map_err(|error| EngineError::damaged(&path, &error))?);
             }
-            whole = end + 1;
+            line_start = end + 1;
         }
-        self.events_read += whole as u64;
+        self.events_read += line_start as u64;
         Ok(events)
     }
 }
@@ -198,23 +200,23 @@ pub(crate) fn set_job_log_file(path: PathBuf) {
 
 /// Starts a job by running this program again as a separate process, in its own session and detached from the terminal.
 pub fn start_job(state_dir: &Path, spec: &JobSpec) -> Result<JobHandle, EngineError> {
-    start_job_for(state_dir, spec, None)
+    start_job_for_user(state_dir, spec, None)
 }
 
 /// Works like [`start_job`]. The files that the job creates belong to `broker_user`.
-pub(crate) fn start_job_for(
+pub(crate) fn start_job_for_user(
     state_dir: &Path,
     spec: &JobSpec,
     broker_user: Option<BrokerUser>,
 ) -> Result<JobHandle, EngineError> {
-    if let Some(why) = changes_forbidden() {
+    if let Some(why) = read_only_reason() {
         return Err(EngineError::ReadOnly { why });
     }
     let (id, dir) = JobDir::create(state_dir, spec, broker_user)?;
-    let mut child = spawn(state_dir, &id, &dir)?;
+    let mut child = spawn_job_process(state_dir, &id, &dir)?;
     // The job is already running, so this must not report a failed start. The job also writes its pid itself.
     let _ = dir.write_pid(child.id());
-    let dir = dir.started();
+    let dir = dir.release_start_lock();
     wait_until_detached(&mut child);
     tracing::info!(target: "engine", "Started job {id}");
     Ok(JobHandle { id, dir, events_read: 0, child: Some(child) })
@@ -232,26 +234,25 @@ fn wait_until_detached(child: &mut Child) {
     }
 }
 
-fn spawn(state_dir: &Path, id: &JobId, dir: &JobDir) -> Result<Child, EngineError> {
+fn spawn_job_process(state_dir: &Path, id: &JobId, dir: &JobDir) -> Result<Child, EngineError> {
     // `/proc/self/exe` still works if the binary was replaced in the meantime.
     let program =
         std::env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| PathBuf::from("/proc/self/exe"));
-    let log = |name: &str| {
-        let path = dir.file(name);
-        files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))
+    let output_file = |name: &str| {
+        let path = dir.path_of(name);
+        files::open_append(&path).map_err(DiskError::of(DiskAction::Create, &path))
     };
-    let log_file = JOB_LOG_FILE.get().into_iter();
     Command::new(&program)
         .arg0("krescue")
         .arg(JOB_SUBCOMMAND)
         .arg(&id.0)
         .arg("--state-dir")
         .arg(state_dir)
-        .args(log_file.flat_map(|path| [Path::new("--log-file"), path.as_path()]))
+        .args(JOB_LOG_FILE.get().into_iter().flat_map(|path| [Path::new("--log-file"), path.as_path()]))
         .current_dir("/")
         .stdin(Stdio::null())
-        .stdout(log("stdout")?)
-        .stderr(log("stderr")?)
+        .stdout(output_file("stdout")?)
+        .stderr(output_file("stderr")?)
         .spawn()
         .map_err(|error| DiskError::new(DiskAction::Open, &program, error).into())
 }
@@ -264,23 +265,23 @@ pub(crate) fn request_stop(state_dir: &Path, id: &JobId) -> Result<(), EngineErr
 /// Returns all jobs of a state dir, oldest first; a folder without a readable spec is left out.
 pub fn list_jobs(state_dir: &Path) -> Result<Vec<JobSummary>, EngineError> {
     let ids = file_names(&jobs_dir(state_dir))?.into_iter().filter_map(|name| name.parse().ok());
-    let mut summaries: Vec<(SystemTime, JobSummary)> = ids.filter_map(|id| summary(state_dir, id).ok()).collect();
+    let mut summaries: Vec<(SystemTime, JobSummary)> = ids.filter_map(|id| read_summary(state_dir, id).ok()).collect();
     // An id has a resolution of one second. The spec's modification time is more exact and never changes.
     summaries.order_by(|(at_a, a), (at_b, b)| (at_a, &a.id).cmp(&(at_b, &b.id)));
     Ok(summaries.into_iter().map(|(_, job)| job).collect())
 }
 
-/// Returns the `now` of the plan that an interrupted job left unfinished in these log dirs; `None` if the last job on
-/// them was not interrupted.
+/// Returns the planning time of the plan that an interrupted job left unfinished in these log dirs; `None` if the last
+/// job on them was not interrupted.
 ///
 /// A new plan with that time has the same result as the interrupted one, including producer expiry.
-pub(crate) fn interrupted_clock(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Timestamp> {
-    Some(StoredPlan::interrupted(state_dir, log_dirs)?.plan.now)
+pub(crate) fn interrupted_plan_time(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Timestamp> {
+    Some(StoredPlan::find_interrupted(state_dir, log_dirs)?.plan.now)
 }
 
 impl JobSummary {
     /// Returns a message for each job that [`list_jobs`] leaves out because its record cannot be read.
-    pub(crate) fn unreadable(state_dir: &Path) -> Vec<String> {
+    pub(crate) fn unreadable_job_warnings(state_dir: &Path) -> Vec<String> {
         let entries = std::fs::read_dir(jobs_dir(state_dir)).into_iter().flatten().flatten();
         let message = |entry: std::fs::DirEntry| {
             let id: JobId = entry.file_name().to_str()?.parse().ok()?;
@@ -290,11 +291,9 @@ impl JobSummary {
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
                 _ => {}
             }
-            let cause = summary(state_dir, id.clone()).err()?.sentence();
-            Some(format!(
-                "the state of job {id} is unknown: {cause}. Run {} to see what the job changed",
-                CommandLine::audit()
-            ))
+            let cause = read_summary(state_dir, id.clone()).err()?.sentence();
+            let audit = CommandLine::audit();
+            Some(format!("the state of job {id} is unknown: {cause}. Run {audit} to see what the job changed"))
         };
         let mut messages: Vec<String> = entries.filter_map(message).collect();
         messages.sort();
@@ -302,30 +301,33 @@ impl JobSummary {
     }
 }
 
-/// Returns a job's creation time and summary.
-fn summary(state_dir: &Path, id: JobId) -> Result<(SystemTime, JobSummary), EngineError> {
+fn read_summary(state_dir: &Path, id: JobId) -> Result<(SystemTime, JobSummary), EngineError> {
     let dir = JobDir::open(state_dir, &id)?;
-    let made = std::fs::metadata(dir.file("spec.json")).and_then(|spec| spec.modified());
-    let job =
-        JobSummary { spec: dir.spec()?, state: state_of(&dir), progress: read_progress(&dir.file("progress")), id };
-    Ok((made.unwrap_or(SystemTime::UNIX_EPOCH), job))
+    let created_at = std::fs::metadata(dir.path_of("spec.json")).and_then(|spec| spec.modified());
+    let job = JobSummary {
+        spec: dir.read_spec()?,
+        state: read_state(&dir),
+        progress: read_progress(&dir.path_of("progress")),
+        id,
+    };
+    Ok((created_at.unwrap_or(SystemTime::UNIX_EPOCH), job))
 }
 
-fn state_of(dir: &JobDir) -> JobState {
+fn read_state(dir: &JobDir) -> JobState {
     // Check the process before the outcome: a job writes its outcome while it is still running.
-    let running = dir.is_starting() || dir.running().is_some();
-    match dir.outcome() {
+    let is_running = dir.is_starting() || dir.running_process().is_some();
+    match dir.read_outcome() {
         Some(outcome) => JobState::Ended(outcome),
-        None if running => JobState::Running,
-        None => dir.outcome().or_else(|| journal_outcome(dir)).map_or(JobState::Killed, JobState::Ended),
+        None if is_running => JobState::Running,
+        None => dir.read_outcome().or_else(|| journal_outcome(dir)).map_or(JobState::Killed, JobState::Ended),
     }
 }
 
 /// Returns the outcome from the journal, for a job that was killed just before it wrote its `outcome` file.
 fn journal_outcome(dir: &JobDir) -> Option<JobOutcome> {
-    let spec = dir.spec().ok()?;
+    let spec = dir.read_spec().ok()?;
     let journal = JournalContents::read(dir.state_dir()?, &spec.plan).ok()??;
-    if journal.begin.at == spec.started_at { journal.ended } else { None }
+    if journal.latest_run.at == spec.started_at { journal.outcome } else { None }
 }
 
 #[cfg(test)]
@@ -373,7 +375,7 @@ mod tests {
         let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2"), None).unwrap();
         let mut handle = JobHandle::open(state.path(), &id).unwrap();
         assert_eq!(handle.tail().unwrap().events, []);
-        let mut file = File::create(dir.file("events.jsonl")).unwrap();
+        let mut file = File::create(dir.path_of("events.jsonl")).unwrap();
         let event = JobEvent::Phase { phase: Phase::Applying };
         let line = serde_json::to_string(&event).unwrap();
         write!(file, "{line}\n{}", &line[..5]).unwrap();
@@ -409,7 +411,7 @@ mod tests {
             JobEvent::Ended { outcome: JobOutcome::Done },
         ];
         let lines = events.map(|event| serde_json::to_string(&event).unwrap() + "\n");
-        std::fs::write(dir.file("events.jsonl"), lines.concat()).unwrap();
+        std::fs::write(dir.path_of("events.jsonl"), lines.concat()).unwrap();
         let brief = |event: &str| BriefEvent {
             event: event.to_owned(),
             log_dir: None,

@@ -12,11 +12,11 @@ use std::time::Duration;
 
 use nix::sys::signal::{SigSet, Signal};
 
-use super::context::{Emit, JobContext};
+use super::context::{EventSink, JobContext};
 use super::folder::{JobDir, ProgressFile, SpecFile};
 use super::spec::JobId;
 use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
-use crate::engine::apply::run::{JobHost, apply};
+use crate::engine::apply::run::{HostRules, apply_plan};
 use crate::engine::store::plan_store::{PlanStore, write_synced};
 use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, lock, prune_history};
 use crate::plan::Policy;
@@ -35,7 +35,7 @@ pub(crate) fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<J
     dir.write_pid(std::process::id())?;
     let _span = tracing::info_span!(target: "engine", "job", %id).entered();
     tracing::debug!(target: "engine", pid = std::process::id(), ?state_dir, "The job process started");
-    let outcome = run_in(state_dir, &dir, policy).unwrap_or_else(|error| {
+    let outcome = apply_and_report(state_dir, &dir, policy).unwrap_or_else(|error| {
         let cause = error.sentence();
         tracing::error!(target: "engine", "The job could not start: {cause}");
         JobOutcome::Failed { cause }
@@ -44,60 +44,61 @@ pub(crate) fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<J
     Ok(outcome)
 }
 
-fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome, EngineError> {
-    let SpecFile { spec, broker_user } = dir.spec_file()?;
-    let host = JobHost { policy: policy.clone(), user: broker_user };
+/// Applies the job's plan. Meanwhile a *ticker* thread writes the counters and events, and looks for the stop file.
+fn apply_and_report(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome, EngineError> {
+    let SpecFile { spec, broker_user } = dir.read_spec_file()?;
+    let host = HostRules { policy: policy.clone(), broker_user };
     // The process exits after the job. Freeing a large plan would only delay that.
     let stored = ManuallyDrop::new(PlanStore::new(state_dir).find(&spec.plan)?);
     prune_history(state_dir);
     let log_dirs: Vec<_> = stored.plan.log_dirs.iter().map(|dir| dir.path.clone()).collect();
     let events = EventsFile::create(dir)?;
-    let context = Arc::new(JobContext::new(&log_dirs, events.emit()));
-    let progress = ProgressFile::create(&dir.file("progress"), &context.progress())?;
+    let context = Arc::new(JobContext::new(&log_dirs, events.sink()));
+    let progress_file = ProgressFile::create(&dir.path_of("progress"), &context.progress())?;
     stop_on_signals(&context);
     let reporter = Arc::clone(&context);
     report_hangs_to(move |text| reporter.emit(JobEvent::Note { text }));
-    let ended = AtomicBool::new(false);
+    let has_ended = AtomicBool::new(false);
     let outcome = std::thread::scope(|scope| {
         let ticker = scope.spawn(|| {
-            while !ended.load(Ordering::Relaxed) {
+            while !has_ended.load(Ordering::Relaxed) {
                 if !context.is_cancelled() && dir.stop_requested() {
                     tracing::info!(target: "engine", "A stop was requested. The job ends after its current step.");
                     context.cancel();
                 }
-                let _ = progress.write(&context.progress());
+                let _ = progress_file.write(&context.progress());
                 events.flush();
                 std::thread::park_timeout(TICK);
             }
         });
-        let _end = TickerEnd { ended: &ended, ticker: ticker.thread() };
-        // The calls on a log dir that hangs fail with their own error.
+        let _guard = TickerGuard { has_ended: &has_ended, ticker: ticker.thread() };
+        // From here on, a system call on a log dir that hangs fails with an error instead of blocking the job.
         watch_log_dirs(&log_dirs);
-        apply(&RealStorage, state_dir, &stored, &spec, &host, &context)
+        apply_plan(&RealStorage, state_dir, &stored, &spec, &host, &context)
     });
-    if context.stalled.load(Ordering::Relaxed) {
-        let _ = write_synced(&dir.file("stalled"), b"");
+    if context.has_stalled.load(Ordering::Relaxed) {
+        let _ = write_synced(&dir.path_of("stalled"), b"");
     }
-    if let Some(bytes) = context.freed.get() {
+    if let Some(bytes) = context.freed_bytes.get() {
         // Without this file, the result gives the planned figure as an estimate.
-        let _ = write_synced(&dir.file("freed"), format!("{bytes}\n").as_bytes());
+        let _ = write_synced(&dir.path_of("freed"), format!("{bytes}\n").as_bytes());
     }
     context.emit(JobEvent::Ended { outcome: outcome.clone() });
-    context.enter(Phase::Ended);
+    context.enter_phase(Phase::Ended);
     events.flush();
-    let _ = progress.write(&context.progress());
+    let _ = progress_file.write(&context.progress());
     Ok(outcome)
 }
 
 /// Stops the ticker thread when dropped, also after a panic.
-struct TickerEnd<'a> {
-    ended: &'a AtomicBool,
+struct TickerGuard<'a> {
+    has_ended: &'a AtomicBool,
     ticker: &'a Thread,
 }
 
-impl Drop for TickerEnd<'_> {
+impl Drop for TickerGuard<'_> {
     fn drop(&mut self) {
-        self.ended.store(true, Ordering::Relaxed);
+        self.has_ended.store(true, Ordering::Relaxed);
         self.ticker.unpark();
     }
 }
@@ -112,12 +113,12 @@ struct EventsFile {
 
 impl EventsFile {
     fn create(dir: &JobDir) -> Result<Arc<Self>, DiskError> {
-        let path = dir.file("events.jsonl");
-        let file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
+        let path = dir.path_of("events.jsonl");
+        let file = files::open_append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
         Ok(Arc::new(Self { file, buffered: Mutex::default() }))
     }
 
-    fn emit(self: &Arc<Self>) -> Emit {
+    fn sink(self: &Arc<Self>) -> EventSink {
         let this = Arc::clone(self);
         Box::new(move |event| lock(&this.buffered).push(event))
     }

@@ -29,8 +29,8 @@ impl FromStr for JobId {
     type Err = ParseJobIdError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
-        if text.is_empty() || text.len() > 64 || !text.bytes().all(plain) {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+        if text.is_empty() || text.len() > 64 || !text.bytes().all(is_allowed) {
             return Err(ParseJobIdError(text.to_owned()));
         }
         Ok(Self(text.to_owned()))

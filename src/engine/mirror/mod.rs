@@ -8,7 +8,7 @@ mod facts;
 mod records;
 
 pub(crate) use copies::{read_copies, read_uncopied};
-pub(crate) use facts::{CommitReach, read_commits, read_copied_facts};
-pub(super) use records::{each_batch, segments_in};
+pub(crate) use facts::{CommitReadExtent, read_commits, read_copied_facts};
+pub(super) use records::{for_each_batch, segments_in};
 
 pub use facts::{FactsRequest, read_cluster_facts};

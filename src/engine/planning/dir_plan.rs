@@ -11,7 +11,8 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use super::plan_spec::PlanSpec;
-use crate::disk::{CHECK_LOG_DIRS, not_a_log_dir_text};
+use super::reuse::may_concern_records;
+use crate::disk::{CHECK_LOG_DIRS_HINT, not_a_log_dir_text};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, PartitionFile};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
@@ -22,17 +23,21 @@ use crate::plan::{
 };
 use crate::terms::{CommandLine, Offset, Order, TopicPartition};
 
-/// Returns the plan of a log dir that could be read.
-pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
+pub(in crate::engine) fn build_dir_plan(
+    spec: &PlanSpec,
+    facts: DirFacts,
+    mut partitions: Vec<PartitionPlan>,
+) -> LogDirPlan {
     partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    // `krescue salvage` (`is_standalone`) recovers nothing, so it must not write a recovery's checkpoints or marker.
     let mut plan = if spec.truncation.is_some() || spec.salvage.is_standalone {
         truncation_dir_plan(spec.hand_over, facts, partitions)
     } else {
         recovery_dir_plan(spec, facts, partitions)
     };
     if plan.removes_marker && plan.stop == StopState::Clean && plan.hand_over != HandOver::Clean {
-        let text = "This plan removes the clean-shutdown marker. Kafka then scans the newest segments of this log dir, and \
-                    truncates at any damage. This plan has not checked those segments.";
+        let text = "This plan removes the clean-shutdown marker. Kafka then scans the newest segments of this log dir, \
+                    and truncates at any damage. This plan has not checked those segments.";
         let next = format!(
             "Run {} afterward, which checks them. To keep the marker, pass --hand-over clean.",
             CommandLine::preflight()
@@ -46,30 +51,32 @@ pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitio
 /// recover, and adjusts the partition plans to the hand-over that results.
 fn recovery_dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
     let has_steps = partitions.iter().any(PartitionPlan::is_changed);
-    let has_marker = facts.listing.has_marker();
+    let has_marker = facts.listing.has_clean_shutdown_marker();
     let removes_marker = has_marker && has_steps;
     // A clean log dir without steps keeps its marker and checkpoints. An empty one may be an unmounted volume.
-    let keeps_all = has_marker && !has_steps;
+    let keeps_top_level_files = has_marker && !has_steps;
     // These steps assume a startup without the marker, so the marker must be removed before any of them is applied.
-    let marker_goes_first = removes_marker && facts.stop == StopState::Unclean;
-    let hand_over = match spec.hand_over {
-        _ if keeps_all || facts.listing.is_empty() => HandOver::None,
+    let marker_goes_first = removes_marker && facts.stop_state == StopState::Unclean;
+    let hand_over = if keeps_top_level_files || facts.listing.is_empty() {
+        HandOver::None
+    } else if spec.hand_over == HandOver::Clean && partitions.iter().any(needs_kafka_recovery) {
         // The marker would skip the recovery that a partition still needs.
-        HandOver::Clean if partitions.iter().any(needs_kafka_recovery) => HandOver::Verify,
-        asked => asked,
+        HandOver::Verify
+    } else {
+        spec.hand_over
     };
     if hand_over == HandOver::Clean {
         trim_new_segments(&mut partitions);
     } else if spec.hand_over == HandOver::Clean {
         reopen_leave_decisions(&mut partitions);
         if hand_over == HandOver::Verify {
-            roll_finished(&mut partitions, facts.stop);
+            roll_recovered(&mut partitions, facts.stop_state);
         }
     }
     let recovery_points =
-        (hand_over != HandOver::None).then(|| recovery_points(&facts.recovery_points, &partitions)).flatten();
+        if hand_over == HandOver::None { None } else { new_recovery_points(&facts.recovery_points, &partitions) };
     LogDirPlan {
-        stop: facts.stop,
+        stop: facts.stop_state,
         hand_over,
         recovery_points,
         lowered: marker_goes_first.then(LoweredCheckpoints::default),
@@ -81,12 +88,12 @@ fn recovery_dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<Parti
     }
 }
 
-/// Returns the plan of a log dir that could not be read.
-pub(in crate::engine) fn failed_dir_plan(path: PathBuf, finding: Finding) -> LogDirPlan {
+pub(in crate::engine) fn unreadable_dir_plan(path: PathBuf, finding: Finding) -> LogDirPlan {
     LogDirPlan { findings: vec![finding], ..LogDirPlan::empty(path) }
 }
 
-/// Checks whether Kafka must still recover this partition after the apply. The metadata log does not count.
+/// Checks whether Kafka must still recover this partition, because the apply does not bring it to its final state
+/// (`reaches_end`). The metadata log does not count.
 pub(in crate::engine) fn needs_kafka_recovery(plan: &PartitionPlan) -> bool {
     !plan.verdict.reaches_end() && !DirName::parse(&plan.dir_name).is_cluster_metadata()
 }
@@ -114,13 +121,13 @@ fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
 
 /// Plans a roll of each fully recovered partition in a log dir that gets no marker. Without a marker Kafka scans the
 /// active segment, and after the roll that segment is empty.
-fn roll_finished(partitions: &mut [PartitionPlan], stop: StopState) {
+fn roll_recovered(partitions: &mut [PartitionPlan], stop: StopState) {
     for plan in partitions {
         // After a clean shutdown the active segment was not scanned. It is not rolled if a finding suggests damage, so
         // that Kafka still scans it.
-        let is_checked = stop == StopState::Unclean || plan.findings.iter().all(Finding::is_quiet);
-        if is_checked && plan.verdict.reaches_end() && live_partition(plan).is_some() {
-            plan.roll();
+        let is_checked = stop == StopState::Unclean || !may_concern_records(&plan.findings);
+        if is_checked && plan.verdict.reaches_end() && checkpointed_partition(plan).is_some() {
+            plan.add_roll_steps();
         }
     }
 }
@@ -137,26 +144,24 @@ fn trim_new_segments(partitions: &mut [PartitionPlan]) {
 
 /// Returns the new recovery points: the log end offset of each recovered partition, and all other entries unchanged.
 /// Returns `None` if nothing changes.
-fn recovery_points(existing: &OffsetCheckpoint, partitions: &[PartitionPlan]) -> Option<Vec<CheckpointEntry>> {
-    let mut places: HashMap<TopicPartition, usize> = HashMap::new();
+fn new_recovery_points(existing: &OffsetCheckpoint, partitions: &[PartitionPlan]) -> Option<Vec<CheckpointEntry>> {
+    let mut indexes: HashMap<TopicPartition, usize> = HashMap::new();
     let mut entries: Vec<CheckpointEntry> = Vec::with_capacity(existing.entries().len());
+    // Adds or replaces an entry, and returns whether that has changed anything.
     let mut set = |partition: &TopicPartition, offset: Offset| {
-        let place = *places.entry(partition.clone()).or_insert_with(|| entries.len());
-        let entry = CheckpointEntry { topic_partition: partition.clone(), offset };
-        let Some(known) = entries.get_mut(place) else {
-            entries.push(entry);
+        let index = *indexes.entry(partition.clone()).or_insert_with(|| entries.len());
+        let Some(entry) = entries.get_mut(index) else {
+            entries.push(CheckpointEntry { topic_partition: partition.clone(), offset });
             return true;
         };
-        let changed = *known != entry;
-        *known = entry;
-        changed
+        std::mem::replace(&mut entry.offset, offset) != offset
     };
     for (partition, offset) in existing.entries() {
         set(partition, *offset);
     }
     let mut changed = false;
     for plan in partitions.iter().filter(|plan| plan.verdict.reaches_end()) {
-        if let (Some(partition), Some(offset)) = (live_partition(plan), plan.log_end_offset) {
+        if let (Some(partition), Some(offset)) = (checkpointed_partition(plan), plan.log_end_offset) {
             changed |= set(&partition, offset);
         }
     }
@@ -164,23 +169,21 @@ fn recovery_points(existing: &OffsetCheckpoint, partitions: &[PartitionPlan]) ->
 }
 
 /// Returns the partition of a current or future log. Kafka does not checkpoint deleted or stray ones.
-fn live_partition(plan: &PartitionPlan) -> Option<TopicPartition> {
+fn checkpointed_partition(plan: &PartitionPlan) -> Option<TopicPartition> {
     match DirName::parse(&plan.dir_name) {
         DirName::Normal(partition) | DirName::Future(partition) => Some(partition),
         _ => None,
     }
 }
 
-/// Returns the finding for a clean shutdown marker that is ignored on request.
-pub(in crate::engine) fn distrusted_marker() -> Finding {
+pub(in crate::engine) fn ignored_marker_finding() -> Finding {
     let text = ".kafka_cleanshutdown exists but is ignored, as requested. Partitions are scanned as after a crash. If \
         any needs a change, the marker is deleted first.";
     Finding::new(FindingCode::UncleanStop, Severity::Routine, text).file(CLEAN_SHUTDOWN_MARKER)
 }
 
-/// Returns the finding for an unclean shutdown, if the log dir has partitions.
-pub(in crate::engine) fn stop_finding(facts: &DirFacts, plans: &[PartitionPlan]) -> Option<Finding> {
-    if facts.stop == StopState::Clean || facts.listing.has_marker() || plans.is_empty() {
+pub(in crate::engine) fn unclean_shutdown_finding(facts: &DirFacts, plans: &[PartitionPlan]) -> Option<Finding> {
+    if facts.stop_state == StopState::Clean || facts.listing.has_clean_shutdown_marker() || plans.is_empty() {
         return None;
     }
     let size = size_text(plans.iter().map(|plan| plan.scan_bytes).sum());
@@ -199,7 +202,8 @@ pub(in crate::engine) fn same_dir_finding(first: &Path) -> Finding {
 }
 
 pub(in crate::engine) fn foreign_dir_finding(dir: &Path) -> Finding {
-    Finding::new(FindingCode::LogDir, Severity::Warning, format!("{}.", not_a_log_dir_text(dir))).next(CHECK_LOG_DIRS)
+    Finding::new(FindingCode::LogDir, Severity::Warning, format!("{}.", not_a_log_dir_text(dir)))
+        .next(CHECK_LOG_DIRS_HINT)
 }
 
 /// The parts of a truncation that affect checkpoints.
@@ -213,35 +217,33 @@ struct TruncatedLog {
 }
 
 /// Returns the plan of a log dir in which some partitions may be truncated. The others stay unchanged.
-fn truncation_dir_plan(asked: HandOver, facts: DirFacts, partitions: Vec<PartitionPlan>) -> LogDirPlan {
-    let cuts: Vec<(TopicPartition, TruncatedLog)> = partitions.iter().filter_map(truncation_of).collect();
-    let is_clean = facts.stop == StopState::Clean;
-    let hand_over = match asked {
-        _ if cuts.is_empty() => HandOver::None,
-        // A clean log dir stays clean. An unclean one has other partitions that Kafka must still recover.
-        HandOver::Clean if !is_clean => HandOver::Verify,
-        asked => asked,
-    };
+fn truncation_dir_plan(requested: HandOver, facts: DirFacts, partitions: Vec<PartitionPlan>) -> LogDirPlan {
+    let truncations: Vec<(TopicPartition, TruncatedLog)> = partitions.iter().filter_map(truncation_of).collect();
+    let is_clean = facts.stop_state == StopState::Clean;
+    // A clean log dir stays clean. An unclean one has other partitions that Kafka must still recover.
+    let possible = if requested == HandOver::Clean && !is_clean { HandOver::Verify } else { requested };
+    let hand_over = if truncations.is_empty() { HandOver::None } else { possible };
     let points = &facts.recovery_points;
-    let lowered = changed_entries(points, &cuts, |cut, known| Some(known?.min(cut.offset)));
-    let recovery_points = (hand_over != HandOver::None)
-        .then(|| changed_entries(points, &cuts, |cut, _| Some(cut.offset)))
-        .flatten()
-        .filter(|points| lowered.as_ref() != Some(points));
+    let lower_to_new_end = |cut: &TruncatedLog, old: Option<Offset>| Some(old?.min(cut.offset));
+    let lowered_points = changed_entries(points, &truncations, lower_to_new_end);
+    let new_end = |cut: &TruncatedLog, _: Option<Offset>| Some(cut.offset);
+    let final_points = if hand_over == HandOver::None { None } else { changed_entries(points, &truncations, new_end) };
+    // The hand-over need not write what was already written before the first step.
+    let recovery_points = if final_points == lowered_points { None } else { final_points };
     let lowered = LoweredCheckpoints {
-        recovery_points: lowered,
-        high_watermarks: changed_entries(&facts.high_watermarks, &cuts, |cut, known| Some(known?.min(cut.offset))),
-        cleaner_offsets: changed_entries(&facts.cleaner_offsets, &cuts, |cut, known| {
-            let is_lowered = cut.is_compact && cut.offset < cut.active_base_before;
-            known.map(|known| if is_lowered { known.min(cut.active_base) } else { known })
+        recovery_points: lowered_points,
+        high_watermarks: changed_entries(&facts.high_watermarks, &truncations, lower_to_new_end),
+        cleaner_offsets: changed_entries(&facts.cleaner_offsets, &truncations, |cut, old| {
+            let deletes_active_segment = cut.offset < cut.active_base_before;
+            old.map(|old| if cut.is_compact && deletes_active_segment { old.min(cut.active_base) } else { old })
         }),
     };
     LogDirPlan {
-        stop: facts.stop,
+        stop: facts.stop_state,
         hand_over,
         recovery_points,
-        lowered: (!cuts.is_empty()).then_some(lowered),
-        removes_marker: is_clean && !cuts.is_empty(),
+        lowered: (!truncations.is_empty()).then_some(lowered),
+        removes_marker: is_clean && !truncations.is_empty(),
         findings: facts.findings,
         partitions,
         stamps: facts.stamps,
@@ -249,7 +251,6 @@ fn truncation_dir_plan(asked: HandOver, facts: DirFacts, partitions: Vec<Partiti
     }
 }
 
-/// Returns the partition and the truncation of a plan that truncates.
 fn truncation_of(plan: &PartitionPlan) -> Option<(TopicPartition, TruncatedLog)> {
     let DirName::Normal(partition) = DirName::parse(&plan.dir_name) else {
         return None;
@@ -264,12 +265,11 @@ fn truncation_of(plan: &PartitionPlan) -> Option<(TopicPartition, TruncatedLog)>
     Some((partition, log))
 }
 
-/// Returns a checkpoint with each truncated partition's entry computed by `value` from its old entry; `None` if nothing
-/// changes.
+/// Returns a checkpoint in which each truncated partition has its `new_offset`; `None` if nothing changes.
 fn changed_entries(
     existing: &OffsetCheckpoint,
-    cuts: &[(TopicPartition, TruncatedLog)],
-    value: impl Fn(&TruncatedLog, Option<Offset>) -> Option<Offset>,
+    truncations: &[(TopicPartition, TruncatedLog)],
+    new_offset: impl Fn(&TruncatedLog, Option<Offset>) -> Option<Offset>,
 ) -> Option<Vec<CheckpointEntry>> {
     let mut entries: Vec<CheckpointEntry> = existing
         .entries()
@@ -277,9 +277,9 @@ fn changed_entries(
         .map(|(topic_partition, offset)| CheckpointEntry { topic_partition: topic_partition.clone(), offset: *offset })
         .collect();
     let mut is_changed = false;
-    for (partition, cut) in cuts {
-        let known = existing.get(partition);
-        let Some(offset) = value(cut, known).filter(|offset| known != Some(*offset)) else {
+    for (partition, cut) in truncations {
+        let old = existing.get(partition);
+        let Some(offset) = new_offset(cut, old).filter(|offset| old != Some(*offset)) else {
             continue;
         };
         is_changed = true;
@@ -299,13 +299,13 @@ mod tests {
     #[test]
     fn only_truncated_partitions_are_lowered_and_no_entry_is_added() {
         let checkpoint = OffsetCheckpoint::parse(b"0\n3\na 0 90\nb 0 90\nc 0 10\n").unwrap();
-        let cuts = ["a", "c", "d"].map(|topic| (TopicPartition::new(topic, 0), CUT));
-        let lowered = changed_entries(&checkpoint, &cuts, |cut, known| Some(known?.min(cut.offset)));
+        let truncations = ["a", "c", "d"].map(|topic| (TopicPartition::new(topic, 0), CUT));
+        let lowered = changed_entries(&checkpoint, &truncations, |cut, known| Some(known?.min(cut.offset)));
         let mut entries: Vec<String> =
             lowered.unwrap().iter().map(|entry| format!("{} {}", entry.topic_partition, entry.offset)).collect();
         entries.sort();
         assert_eq!(entries, ["a-0 50", "b-0 90", "c-0 10"]);
-        let cuts = [(TopicPartition::new("c", 0), CUT)];
-        assert_eq!(changed_entries(&checkpoint, &cuts, |cut, known| Some(known?.min(cut.offset))), None);
+        let truncations = [(TopicPartition::new("c", 0), CUT)];
+        assert_eq!(changed_entries(&checkpoint, &truncations, |cut, known| Some(known?.min(cut.offset))), None);
     }
 }

@@ -1,7 +1,7 @@
 //! Plans one partition of a scan, and reports the result.
 //!
-//! The plan comes from the recovery state machine, or from file names and sizes if no batch is to be read. [`finish`]
-//! then adds the findings and steps that do not come from the state machine.
+//! The plan comes from the recovery state machine, or from file names and sizes if no batch is to be read.
+//! [`complete_plan`] then adds the findings and steps that do not come from the state machine.
 //!
 //! Two things must raise no alarm: what a healthy broker leaves in a partition dir at any moment, and the changes that
 //! a running broker makes while the partition is read. The listings that detect such changes read the disk directly,
@@ -10,12 +10,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
-use super::bad_sectors::{check_indexes, salvage_with_gaps};
-use super::log_damage::{DamageReport, ScannedDamage, not_recorded_finding};
+use super::bad_sectors::{plan_salvage_with_gaps, report_unreadable_indexes};
+use super::log_damage::{DamageReporter, ScannedDamage, unsaved_damage_finding};
 use super::log_driver::{LogDriver, PlanPool};
 use super::log_target::{LogTarget, remove_temp_step};
 use super::plan_spec::{PlanSpec, Reading};
-use super::reuse::may_be_planned_again;
+use super::reuse::{may_be_planned_again, may_concern_records};
 use super::scan_cache::{PartitionCache, ScanCache};
 use crate::disk::{DiskError, RealStorage, Storage, WindowBuffer};
 use crate::engine::diagnostics::log_partition_plan;
@@ -31,28 +31,27 @@ use crate::log::{Finding, FindingCode, FullReadReason, OffsetGap, Severity};
 use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::preflight::{MISSING_ID_IS_STRAY, is_index_lost};
-use crate::plan::recovery::WRITE_TOPIC_ID;
+use crate::plan::recovery::TOPIC_ID_ADVICE;
 use crate::plan::replicas::advise_other_replicas;
 use crate::plan::{EntryKind, OnLoss, PartitionPlan, Verdict, verify_segments};
 use crate::terms::{FileError, Offset, Order};
 
 const MOVE_FILE_OUT: &str = "Move the file out of the partition directory.";
 /// How often a partition is read before its changing segments are left unchecked.
-const MAX_READS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// Plans the partitions of one scan on one worker thread.
 pub(in crate::engine) struct LogPlanner<'a> {
     pub(in crate::engine) spec: &'a PlanSpec,
     pub(in crate::engine) reader: &'a SegmentReader<'a>,
     pub(in crate::engine) pool: &'a PlanPool,
-    /// See [`LogDriver::volume`].
-    pub(in crate::engine) volume: usize,
-    /// See [`LogDriver::ahead`].
-    pub(in crate::engine) ahead: usize,
+    pub(in crate::engine) volume_index: usize,
+    /// How many later segments are queued for other workers.
+    pub(in crate::engine) scans_ahead: usize,
     pub(in crate::engine) cache: &'a ScanCache,
-    pub(in crate::engine) store: Option<&'a DamageStore>,
+    pub(in crate::engine) damage_store: Option<&'a DamageStore>,
     /// The segments that earlier recoveries have skipped, if this scan may record that it has checked them.
-    pub(in crate::engine) skipped: Option<&'a SkippedStore>,
+    pub(in crate::engine) skipped_store: Option<&'a SkippedStore>,
 }
 
 impl LogPlanner<'_> {
@@ -66,60 +65,61 @@ impl LogPlanner<'_> {
         let _span = tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
         self.emit_state(target, LogState::Scanning, None);
         let is_listed = target.listing_error.is_none();
-        let may_change = self.reader.is_live && is_listed;
+        let may_change = self.reader.is_broker_running && is_listed;
         let reads_batches = self.spec.reading != Reading::Structure;
-        let mut reads = 0;
-        let mut earlier = Vec::new();
+        let mut attempts = 0;
+        let mut previous_findings = Vec::new();
         loop {
             // List the partition again while the broker runs, because reading the earlier ones can have taken hours.
-            if may_change && (reads_batches || reads > 0) {
+            if may_change && (reads_batches || attempts > 0) {
                 list_again(target);
             }
-            reads += 1;
-            let mut damage = ScannedDamage::after(self.store, target);
-            if target.has_left {
-                let mut plan = target.untouched(Verdict::Nothing);
-                mark_unchecked(&mut plan);
-                return Ok(self.report(target, plan, &damage, false));
+            attempts += 1;
+            let mut damage = ScannedDamage::from_earlier_scans(self.damage_store, target);
+            if target.was_renamed {
+                let mut plan = target.empty_plan(Verdict::Nothing);
+                mark_changed_by_broker(&mut plan);
+                return Ok(self.report(target, plan, None));
             }
-            if let Some(plan) = plan_guarded(target) {
-                return Ok(self.report(target, plan, &damage, false));
+            if let Some(plan) = plan_if_half_compacted(target) {
+                return Ok(self.report(target, plan, None));
             }
-            if damage.is_suspect() {
+            // A shortcut skips most batches after a mere process crash. With known damage, all must be read.
+            if damage.has_suspect_segment() {
                 target.refuse_shortcuts(FullReadReason::Damage);
             }
-            let cache = self.cache.of(target);
+            let cache = self.cache.for_partition(target);
             let mut plan = match target.listing_error.clone() {
-                Some(cause) => damage.give_up(target, cause),
-                None if reads_batches => self.read(target, &cache, &mut damage, buffer)?,
+                Some(cause) => damage.unreadable_plan(target, cause),
+                None if reads_batches => self.read_and_plan(target, &cache, &mut damage, buffer)?,
                 None => plan_structure(target),
             };
-            if plan.skipped_bytes() > 0 && !is_harmless(&plan) {
+            if plan.skipped_bytes() > 0 && !is_lossless(&plan) {
                 target.refuse_shortcuts(FullReadReason::Damage);
                 continue;
             }
             // If Kafka could not load the partition and the plan used a stored scan, plan again without it. A wrong
             // producer in a stored scan can contradict the batches of any later segment.
             if matches!(plan.verdict, Verdict::Refused { .. })
-                && self.reader.scans.is_some_and(|scans| scans.distrust(&target.path()))
+                && self.reader.stored_scans.is_some_and(|scans| scans.rescan_from_start(&target.path()))
             {
                 continue;
             }
-            finish(self.reader.storage, self.spec, target, damage.unreadable.as_ref(), &mut plan);
-            let is_outdated = may_change
-                && (reads_batches || !plan.findings.is_empty())
-                && drop_outdated(target, &mut plan, &mut damage, &mut earlier);
-            if !is_outdated || reads >= MAX_READS {
-                let plan = self.report(target, plan, &damage, is_listed);
-                if !self.reader.is_live && may_be_planned_again(&plan) {
-                    self.cache.keep(target, cache);
+            complete_plan(self.reader.storage, self.spec, target, damage.read_error.as_ref(), &mut plan);
+            let may_be_outdated = may_change && (reads_batches || !plan.findings.is_empty());
+            let is_outdated = may_be_outdated && drop_outdated(target, &mut plan, &mut damage, &mut previous_findings);
+            if !is_outdated || attempts >= MAX_ATTEMPTS {
+                let plan = self.report(target, plan, is_listed.then_some(&damage));
+                if !self.reader.is_broker_running && may_be_planned_again(&plan) {
+                    self.cache.insert(target, cache);
                 }
                 return Ok(plan);
             }
         }
     }
 
-    fn read(
+    /// Reads the segments and plans their recovery, or their *salvage*, which repairs damage instead of truncating.
+    fn read_and_plan(
         &self,
         target: &LogTarget,
         cache: &PartitionCache,
@@ -130,61 +130,60 @@ impl LogPlanner<'_> {
             reader: self.reader,
             target,
             pool: self.pool,
-            volume: self.volume,
-            ahead: self.ahead,
+            volume_index: self.volume_index,
+            scans_ahead: self.scans_ahead,
             reading: self.spec.reading,
             cache,
-            salvaged: None,
+            planned_salvage: None,
         };
         if target.inputs.on_loss == OnLoss::Salvage {
-            return salvage_with_gaps(driver, &self.spec.salvage, damage, buffer);
+            return plan_salvage_with_gaps(driver, &self.spec.salvage, damage, buffer);
         }
-        let mut plan = driver.plan(damage, buffer)?;
-        damage.assess(driver, &mut plan)?;
+        let mut plan = driver.plan_recovery(damage, buffer)?;
+        damage.assess_if_suspect(driver, &mut plan)?;
+        // This swaps in a salvage if the plan would truncate acknowledged records that a salvage keeps.
         keep_acknowledged(driver, &self.spec.salvage, damage, plan, buffer)
     }
 
-    /// Completes the findings, records the damage and emits the result.
-    fn report(
-        &self,
-        target: &LogTarget,
-        mut plan: PartitionPlan,
-        damage: &ScannedDamage,
-        is_listed: bool,
-    ) -> PartitionPlan {
+    /// Completes the findings, records the damage and emits the result. `damage` is `None` if no file was examined.
+    fn report(&self, target: &LogTarget, mut plan: PartitionPlan, damage: Option<&ScannedDamage>) -> PartitionPlan {
         let is_unreadable = matches!(plan.verdict, Verdict::Unreadable { .. });
-        if is_unreadable || self.spec.reading == Reading::Everything && !self.reader.is_live {
-            check_indexes(self.reader.storage, target, &mut plan);
+        if is_unreadable || self.spec.reading == Reading::Everything && !self.reader.is_broker_running {
+            report_unreadable_indexes(self.reader.storage, target, &mut plan);
         }
         // A salvage reports the damage itself.
         let is_salvage = self.spec.salvage.is_standalone || plan.verdict.salvage().is_some();
-        if is_listed && !is_salvage {
-            let report =
-                DamageReport { storage: self.reader.storage, target, store: self.store, is_live: self.reader.is_live };
-            if let Err(error) = report.add_to(&mut plan, damage) {
-                plan.findings.push(not_recorded_finding(&error));
-            } else if let Some(skipped) = self.skipped {
+        if !is_salvage && let Some(damage) = damage {
+            let report = DamageReporter {
+                storage: self.reader.storage,
+                target,
+                store: self.damage_store,
+                is_broker_running: self.reader.is_broker_running,
+            };
+            if let Err(error) = report.report_and_save(&mut plan, damage) {
+                plan.findings.push(unsaved_damage_finding(&error));
+            } else if let Some(skipped) = self.skipped_store {
                 skipped.remove_checked(&target.log_dir, &plan);
             }
         }
         if self.spec.verify {
-            let mut odd = verify_segments(&plan, self.spec.now);
-            odd.retain(|finding| {
-                let gap = if finding.code == FindingCode::SegmentDropped { finding.offset } else { None };
-                let is_overlap = finding.code == FindingCode::OffsetsGoBack;
-                !(is_overlap && target.has_swap()
-                    || gap.is_some_and(|from| target.may_have_compacted(self.reader.storage, from)))
+            let mut findings = verify_segments(&plan, self.spec.now);
+            // An unfinished swap explains an overlap, and compaction explains a gap.
+            findings.retain(|finding| match (finding.code, finding.offset) {
+                (FindingCode::OffsetsGoBack, _) => !target.has_swap_file(),
+                (FindingCode::SegmentDropped, Some(from)) => !target.may_be_compaction_gap(self.reader.storage, from),
+                _ => true,
             });
-            plan.findings.extend(odd);
+            plan.findings.extend(findings);
         }
         let partition = &target.inputs.topic_partition;
         for finding in &mut plan.findings {
-            advise_other_replicas(finding, || self.spec.salvage.others_of(partition));
+            advise_other_replicas(finding, || self.spec.salvage.other_brokers(partition));
         }
-        self.reader.contents.keep(&mut plan);
+        self.reader.plan_contents.keep_step_contents(&mut plan);
         log_partition_plan(&plan);
-        if let Some(counters) = self.reader.context.dir(target.dir_index) {
-            counters.logs_done.fetch_add(1, Ordering::Relaxed);
+        if let Some(counters) = self.reader.context.dir_counters(target.dir_index) {
+            counters.partitions_done.fetch_add(1, Ordering::Relaxed);
         }
         for finding in &plan.findings {
             self.reader.context.emit(JobEvent::Finding {
@@ -210,19 +209,19 @@ impl LogPlanner<'_> {
 
 /// Inspects a partition from file names and sizes only. The plan has the segments and the findings, but no steps.
 fn plan_structure(target: &LogTarget) -> PartitionPlan {
-    let mut plan = target.unread(Verdict::Skipped { why: "not scanned yet".to_owned() });
-    let first_read = first_read(target);
+    let mut plan = target.plan_with_unread_segments(Verdict::Skipped { why: "not scanned yet".to_owned() });
+    let first_scanned = first_scanned_base(target);
     for segment in &mut plan.segments {
-        segment.scanned = first_read.is_some_and(|first| segment.base_offset >= first);
+        segment.scanned = first_scanned.is_some_and(|first| segment.base_offset >= first);
     }
-    plan.scan_bytes = target.scan_estimate;
+    plan.scan_bytes = target.startup_scan_bytes;
     plan.findings = structure_findings(target);
     plan
 }
 
 /// Returns the plan of a partition whose compaction is unfinished, if it is one. One of its segments may be half
 /// overwritten, so its batches and indexes say nothing about damage, and no repair may touch them.
-fn plan_guarded(target: &LogTarget) -> Option<PartitionPlan> {
+fn plan_if_half_compacted(target: &LogTarget) -> Option<PartitionPlan> {
     let guard = target.entries.iter().find(|entry| guarded_segment(&entry.stamp.name).is_some())?;
     Some(PartitionPlan {
         verdict: Verdict::Refused { cause: "its compaction is unfinished".to_owned() },
@@ -233,14 +232,14 @@ fn plan_guarded(target: &LogTarget) -> Option<PartitionPlan> {
 
 /// Checks that a plan loses nothing and needs no decision. Any other plan must be made again without skipping batches,
 /// so that its loss is counted exactly.
-fn is_harmless(plan: &PartitionPlan) -> bool {
+fn is_lossless(plan: &PartitionPlan) -> bool {
     matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
         && plan.findings.iter().all(|finding| finding.severity < Severity::Loss)
 }
 
-/// Returns the base offset of the first segment that startup scans.
-fn first_read(target: &LogTarget) -> Option<Offset> {
-    if target.inputs.is_clean() || matches!(target.parsed, DirName::Delete(_)) {
+/// Returns the base offset of the segment at which Kafka's recovery begins; `None` if there is no recovery.
+fn first_scanned_base(target: &LogTarget) -> Option<Offset> {
+    if target.inputs.is_clean() || matches!(target.parsed_name, DirName::Delete(_)) {
         return None;
     }
     let point = target.inputs.recovery_point_or_zero();
@@ -248,8 +247,8 @@ fn first_read(target: &LogTarget) -> Option<Offset> {
     at_point.or(target.segments.first()).map(|(base, _)| *base)
 }
 
+/// Returns the problems that the names and sizes of the files show.
 fn structure_findings(target: &LogTarget) -> Vec<Finding> {
-    let has_segment = |base: Offset| target.segments.binary_search_by_key(&base, |segment| segment.0).is_ok();
     let mut findings = Vec::new();
     for entry in target.entries.iter().filter(|entry| entry.kind == EntryKind::File) {
         let finding = match PartitionFile::parse(&entry.stamp.name) {
@@ -258,7 +257,7 @@ fn structure_findings(target: &LogTarget) -> Vec<Finding> {
                     "Stale file from a deletion, compaction or split. Kafka will complete or delete it at startup.";
                 Finding::new(FindingCode::Leftover, Severity::Routine, text)
             }
-            PartitionFile::Segment { offset, kind } if kind.is_index() && !has_segment(offset) => {
+            PartitionFile::Segment { offset, kind } if kind.is_index() && target.segment_len(offset).is_none() => {
                 let text = "This index has no segment. Kafka will delete it at startup.";
                 Finding::new(FindingCode::IndexOrphaned, Severity::Routine, text)
             }
@@ -273,11 +272,11 @@ fn structure_findings(target: &LogTarget) -> Vec<Finding> {
     for &(base, _) in &target.segments {
         let missing =
             |kind, code, text| Finding::new(code, Severity::Warning, text).file(segment_file_name(base, kind));
-        if !target.has(base, FileKind::Index) {
+        if !target.has_file(base, FileKind::Index) {
             let text = "The offset index is missing. Kafka will scan the whole segment at startup.";
             findings.push(missing(FileKind::Index, FindingCode::IndexMissing, text));
         }
-        if !target.has(base, FileKind::TimeIndex) {
+        if !target.has_file(base, FileKind::TimeIndex) {
             let text = "The time index is missing. Below the recovery point, Kafka will create an empty one.";
             findings.push(missing(FileKind::TimeIndex, FindingCode::TimeIndexMissing, text));
         }
@@ -288,7 +287,7 @@ fn structure_findings(target: &LogTarget) -> Vec<Finding> {
 
 /// Checks `partition.metadata`. An empty file prevents startup, and a missing one makes the partition a stray.
 fn metadata_finding(target: &LogTarget) -> Option<Finding> {
-    if matches!(target.parsed, DirName::Delete(_) | DirName::Stray(_)) {
+    if matches!(target.parsed_name, DirName::Delete(_) | DirName::Stray(_)) {
         return None;
     }
     let (severity, text) = match target.entry(PARTITION_METADATA).map(|entry| entry.stamp.len) {
@@ -300,19 +299,19 @@ fn metadata_finding(target: &LogTarget) -> Option<Finding> {
              one.",
         ),
     };
-    Some(Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA).next(WRITE_TOPIC_ID))
+    Some(Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA).next(TOPIC_ID_ADVICE))
 }
 
 /// Checks whether a listing failed because the partition dir was renamed, and not because its volume is gone.
-pub(in crate::engine) fn has_left(target: &LogTarget, error: &DiskError) -> bool {
+pub(in crate::engine) fn is_dir_renamed(target: &LogTarget, error: &DiskError) -> bool {
     error.is_not_found() && RealStorage.stat(&target.log_dir.join(META_PROPERTIES)).is_ok()
 }
 
 /// Lists the partition again. After an error the old listing stays, so that reading its files reports the cause.
 fn list_again(target: &mut LogTarget) {
     match RealStorage.list(&target.path()) {
-        Ok(listed) => target.take_listing(None, listed),
-        Err(error) => target.has_left = has_left(target, &error),
+        Ok(listed) => target.set_listing(None, listed),
+        Err(error) => target.was_renamed = is_dir_renamed(target, &error),
     }
 }
 
@@ -320,83 +319,85 @@ fn list_again(target: &mut LogTarget) {
 pub(in crate::engine) fn changed_segments(target: &LogTarget) -> BTreeSet<Offset> {
     let listed = match RealStorage.list(&target.path()) {
         Ok(listed) => listed,
-        Err(error) if has_left(target, &error) => Vec::new(),
+        Err(error) if is_dir_renamed(target, &error) => Vec::new(),
         Err(_) => return BTreeSet::new(),
     };
     let base_of = |name: &str| match PartitionFile::parse(name) {
         PartitionFile::Segment { offset, .. } | PartitionFile::Swap { offset, .. } => Some(offset),
         _ => None,
     };
-    let mut now: BTreeMap<_, _> = listed.iter().map(|file| (file.name.as_str(), &file.stat)).collect();
+    let mut current_files: BTreeMap<_, _> = listed.iter().map(|file| (file.name.as_str(), &file.stat)).collect();
     let active = target.active_base();
     let mut changed = BTreeSet::new();
-    for then in target.entries.iter().map(|file| &file.stamp) {
-        let base = base_of(&then.name);
+    for old in target.entries.iter().map(|file| &file.stamp) {
+        let base = base_of(&old.name);
         // The active segment grows, and a roll trims its indexes.
-        let fits = |len: u64| {
-            len == then.len || base == active && (len > then.len || !PartitionFile::parse(&then.name).is_log())
-        };
-        if !now.remove(then.name.as_str()).is_some_and(|stat| stat.inode == then.inode && fits(stat.len)) {
+        let is_expected_len =
+            |len: u64| len == old.len || base == active && (len > old.len || !PartitionFile::parse(&old.name).is_log());
+        let current = current_files.remove(old.name.as_str());
+        if !current.is_some_and(|stat| stat.inode == old.inode && is_expected_len(stat.len)) {
             changed.extend(base);
         }
     }
     // A listing can miss a file under both names while it is renamed.
-    let added = now.into_keys().filter_map(base_of);
+    let added = current_files.into_keys().filter_map(base_of);
     changed.extend(added.filter(|base| active.is_none_or(|active| *base <= active)));
     changed
 }
 
-/// Drops the results that rest on segments which have changed. Returns whether one of them was a problem.
+/// Drops the results that rest on changed segments. Returns whether one was a problem, or the listing missed a segment.
 ///
-/// `earlier` carries the findings from one read to the next. What two reads find is not due to a change.
+/// `previous_findings` carries the findings from one read to the next. What two reads find is not due to a change.
 fn drop_outdated(
     target: &LogTarget,
     plan: &mut PartitionPlan,
     damage: &mut ScannedDamage,
-    earlier: &mut Vec<Finding>,
+    previous_findings: &mut Vec<Finding>,
 ) -> bool {
     let changed = changed_segments(target);
     if changed.is_empty() {
         return false;
     }
-    let count = plan.findings.len();
-    let earlier = std::mem::replace(earlier, plan.findings.clone());
+    let count_before = plan.findings.len();
+    let previous_findings = std::mem::replace(previous_findings, plan.findings.clone());
     plan.findings.retain(|finding| {
-        let needs_others = matches!(
+        let spans_segments = matches!(
             finding.code,
             FindingCode::SegmentDropped | FindingCode::SegmentMissing | FindingCode::LeaderEpochsChanged
         );
         let base = finding.file.as_deref().and_then(leading_offset);
         match base {
             Some(base) if changed.contains(&base) => false,
-            Some(_) if !needs_others => true,
-            _ => earlier.contains(finding),
+            Some(_) if !spans_segments => true,
+            _ => previous_findings.contains(finding),
         }
     });
     for segment in &mut plan.segments {
         if changed.contains(&segment.base_offset) {
-            (segment.next_offset, segment.valid_bytes) = (None, None);
+            segment.next_offset = None;
+            segment.valid_bytes = None;
         }
     }
-    let is_unlisted = |base: &Offset| target.segments.binary_search_by_key(base, |segment| segment.0).is_err();
-    let is_outdated =
-        damage.forget(&changed) || damage.is_outdated || plan.findings.len() < count || changed.iter().any(is_unlisted);
+    let is_unlisted = |base: &Offset| target.segment_len(*base).is_none();
+    let has_dropped_problem =
+        damage.remove_places_in(&changed) || damage.is_outdated || plan.findings.len() < count_before;
+    let is_outdated = has_dropped_problem || changed.iter().any(is_unlisted);
     if is_outdated {
-        mark_unchecked(plan);
+        mark_changed_by_broker(plan);
     }
     is_outdated
 }
 
-/// Notes that the broker changed the files before they could be checked.
-fn mark_unchecked(plan: &mut PartitionPlan) {
+fn mark_changed_by_broker(plan: &mut PartitionPlan) {
     plan.verdict = Verdict::Skipped { why: "changed by the running broker".to_owned() };
     let text =
         "The broker moved, replaced or deleted files of this partition during the check, so not all were checked.";
     plan.findings.push(Finding::new(FindingCode::NotLookedAt, Severity::Routine, text));
 }
 
-/// Completes a partition's plan. `error` is the cause of a [`Verdict::Unreadable`].
-fn finish(
+/// Adds and drops the findings and steps that depend on the listing. `error` is the cause of a [`Verdict::Unreadable`].
+/// It also completes the plan's `stamps`, which describe every file of the partition as it was at planning time.
+fn complete_plan(
     storage: &dyn Storage,
     spec: &PlanSpec,
     target: &LogTarget,
@@ -404,8 +405,8 @@ fn finish(
     plan: &mut PartitionPlan,
 ) {
     if let Verdict::Unreadable { cause } = &plan.verdict {
-        let known = plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
-        if !known {
+        let is_reported = plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
+        if !is_reported {
             let next = "Fix the cause before you start the broker: Kafka 4.x would empty the affected segment.";
             let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, cause).caused_by(error);
             plan.findings.push(finding.next(next));
@@ -415,12 +416,12 @@ fn finish(
         // This finding reports a missing file, which only KRaft needs. A malformed one makes the verdict a refusal.
         plan.findings.retain(|finding| finding.code != FindingCode::PartitionMetadata);
     }
-    settle_warnings(target, plan);
+    downgrade_routine_warnings(target, plan);
     note_accepted_end(target, plan);
     note_irregular_files(target, plan);
     note_gaps(storage, spec, target, plan);
-    if spec.is_live() {
-        leave_to_the_broker(target, plan);
+    if spec.is_broker_running() {
+        adapt_to_running_broker(target, plan);
         return;
     }
     leave_tidying_to_kafka(target, plan);
@@ -435,18 +436,15 @@ fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
         target.accepted_end.is_some() && target.accepted_end == plan.log_end_offset && !plan.verdict.is_unresolved();
     if is_accepted {
         for tail in plan.findings.iter_mut().filter(|finding| has_lost_tail(finding)) {
-            *tail = tail.accepted();
+            *tail = tail.with_loss_accepted();
         }
     }
 }
 
 /// Reports segment names that are not regular files. Kafka ignores them at startup.
 fn note_irregular_files(target: &LogTarget, plan: &mut PartitionPlan) {
-    let taken = target
-        .entries
-        .iter()
-        .filter(|entry| entry.kind != EntryKind::File && PartitionFile::parse(&entry.stamp.name).is_log());
-    plan.findings.extend(taken.map(|entry| {
+    let non_files = target.entries.iter().filter(|entry| entry.kind != EntryKind::File);
+    plan.findings.extend(non_files.filter(|entry| PartitionFile::parse(&entry.stamp.name).is_log()).map(|entry| {
         let text = "This is not a regular file. Kafka will ignore the segment and delete its indexes.";
         Finding::new(FindingCode::NotAFile, Severity::Warning, text)
             .file(entry.stamp.name.clone())
@@ -460,42 +458,37 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
     if spec.verify {
         return;
     }
-    let gaps = plan.segments.array_windows().filter_map(|[before, next]| {
-        let is_whole = before.valid_bytes == Some(before.bytes);
-        if !is_whole {
-            return None;
-        }
-        let from = before.next_offset?;
-        let after = before.base_offset;
-        let to = next.base_offset;
-        (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap { after, from, to })
+    let after_intact = plan.segments.array_windows().filter(|[segment, _]| segment.valid_bytes == Some(segment.bytes));
+    let gaps = after_intact.filter_map(|[segment, next]| {
+        let gap = OffsetGap { after: segment.base_offset, from: segment.next_offset?, to: next.base_offset };
+        (gap.from < gap.to && !target.may_be_compaction_gap(storage, gap.from)).then_some(gap)
     });
     plan.findings.extend(gaps.map(OffsetGap::finding));
 }
 
 /// Drops all steps while the broker is running, and the findings that its ongoing writes can cause.
-fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
+fn adapt_to_running_broker(target: &LogTarget, plan: &mut PartitionPlan) {
     plan.steps.clear();
     let active = target.active_base().map(|base| segment_file_name(base, FileKind::Log));
     plan.findings.retain(|finding| {
-        let of_active = finding.file.is_some() && finding.file == active;
-        let tail =
+        let is_in_active = finding.file.is_some() && finding.file == active;
+        let is_tail =
             matches!(finding.code, FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::PreallocatedTail);
         // The high watermark keeps advancing while the partition is read.
-        let moving = finding.code == FindingCode::EndBelowHighWatermark || (of_active && tail);
+        let is_due_to_appends = finding.code == FindingCode::EndBelowHighWatermark || (is_in_active && is_tail);
         // `partition.metadata` may be missing because the broker is creating the partition. A checkpointed high
         // watermark does not rule this out, because it can belong to a topic that was just deleted.
         let is_being_created = finding.code == FindingCode::PartitionMetadata
             && finding.severity == Severity::Warning
             && target.is_unwritten();
-        finding.severity > Severity::Routine && !moving && !is_being_created
+        finding.severity > Severity::Routine && !is_due_to_appends && !is_being_created
     });
     if matches!(plan.verdict, Verdict::Nothing | Verdict::Recover) {
         plan.verdict = Verdict::Skipped { why: "inspected only, because the broker is running".to_owned() };
     }
 }
 
-/// Adds steps at the front to delete temporary files of an earlier run, unless the partition must stay unchanged.
+/// Reports the temporary files of an earlier run, and deletes them first unless the partition must stay unchanged.
 fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
     if target.temp_files.is_empty() {
         return;
@@ -505,7 +498,7 @@ fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
         let text = "An interrupted krescue run left this file half-written.";
         plan.findings.push(Finding::new(FindingCode::Leftover, Severity::Routine, text).file(leftover.name.clone()));
     }
-    // In a clean log dir, the temporary files alone are no reason for a step, which would cost the dir its marker.
+    // Temporary files alone do not justify a step in a clean log dir, which would lose its clean shutdown marker.
     let may_change = match plan.verdict {
         Verdict::Nothing => !target.inputs.is_clean() && target.inputs.truncation.is_none(),
         _ => plan.verdict.is_applied(),
@@ -522,7 +515,7 @@ fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
 
 /// Reports files whose names are not UTF-8. Kafka ignores them, so they stay.
 fn note_non_utf8_names(target: &LogTarget, plan: &mut PartitionPlan) {
-    for file in &target.not_utf8 {
+    for file in &target.non_utf8_files {
         plan.stamps.push(file.clone());
         let text = "The file name is not UTF-8. Kafka ignores the file.";
         let finding = Finding::new(FindingCode::ForeignName, Severity::Warning, text);
@@ -530,8 +523,7 @@ fn note_non_utf8_names(target: &LogTarget, plan: &mut PartitionPlan) {
     }
 }
 
-/// Turns the warnings about states that a healthy broker can leave at any moment into notes.
-fn settle_warnings(target: &LogTarget, plan: &mut PartitionPlan) {
+fn downgrade_routine_warnings(target: &LogTarget, plan: &mut PartitionPlan) {
     for finding in &mut plan.findings {
         if finding.severity == Severity::Warning && is_routine(target, finding) {
             finding.severity = Severity::Routine;
@@ -544,18 +536,16 @@ fn settle_warnings(target: &LogTarget, plan: &mut PartitionPlan) {
 fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
     let file = finding.file.as_deref().unwrap_or_default();
     let base = leading_offset(file);
-    let has = |name: &str, suffix: &str| target.entry(&format!("{name}{suffix}")).is_some();
+    let exists = |name: &str| target.entry(name).is_some();
     match finding.code {
         // Kafka removes the files one by one, and serves none of them again.
-        _ if matches!(target.parsed, DirName::Delete(_)) => true,
+        _ if matches!(target.parsed_name, DirName::Delete(_)) => true,
         FindingCode::IndexMissing | FindingCode::TimeIndexMissing => {
             // Kafka creates the time index just after a segment's first write.
-            let is_active = target.segments.last().is_some_and(|segment| Some(segment.0) == base);
-            let may_follow = finding.code == FindingCode::TimeIndexMissing && is_active && !target.inputs.is_clean();
-            let at = target.segments.binary_search_by_key(&base, |segment| Some(segment.0));
-            let segment = at.ok().and_then(|at| target.segments.get(at));
-            may_follow
-                || segment.is_some_and(|(_, bytes)| !is_index_lost(file, *bytes, |name| target.entry(name).is_some()))
+            let is_active = base.is_some() && base == target.active_base();
+            let is_pending = finding.code == FindingCode::TimeIndexMissing && is_active && !target.inputs.is_clean();
+            let len = base.and_then(|base| target.segment_len(base));
+            is_pending || len.is_some_and(|len| !is_index_lost(file, len, exists))
         }
         // A roll creates the snapshot before it writes it.
         FindingCode::SnapshotCorrupt => {
@@ -564,13 +554,14 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
                 && target.entry(file).is_some_and(|listed| listed.stamp.len == 0)
         }
         // Kafka renames the `.log` before its indexes.
-        FindingCode::IndexOrphaned => base.is_some_and(|base| has(&segment_file_name(base, FileKind::Log), ".deleted")),
+        FindingCode::IndexOrphaned => {
+            base.is_some_and(|base| exists(&format!("{}.deleted", segment_file_name(base, FileKind::Log))))
+        }
         // Kafka writes this file last when it creates a partition, but before any record.
         FindingCode::PartitionMetadata => {
-            matches!(target.parsed, DirName::Stray(_))
-                || target.is_unwritten()
-                    && target.inputs.high_watermark <= Some(Offset::ZERO)
-                    && target.inputs.version >= MISSING_ID_IS_STRAY
+            let never_had_records = target.is_unwritten() && target.inputs.high_watermark <= Some(Offset::ZERO);
+            let is_created_again = never_had_records && target.inputs.version >= MISSING_ID_IS_STRAY;
+            matches!(target.parsed_name, DirName::Stray(_)) || is_created_again
         }
         _ => false,
     }
@@ -578,13 +569,11 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
 
 /// Drops the steps of an intact partition after a clean shutdown, unless Kafka's exact result was requested.
 ///
-/// Every startup deletes old snapshots and stale files. Doing that for Kafka would cost the log dir its marker.
+/// Every startup deletes old snapshots and stale files. Doing that for Kafka would remove the clean shutdown marker.
 fn leave_tidying_to_kafka(target: &LogTarget, plan: &mut PartitionPlan) {
-    if plan.verdict == Verdict::Recover
-        && target.inputs.is_clean()
-        && target.inputs.on_loss == OnLoss::Ask
-        && plan.findings.iter().all(Finding::is_quiet)
-    {
+    // `OnLoss::Ask` means that the operator has chosen no repair, such as `--like-kafka`.
+    let only_tidies = plan.verdict == Verdict::Recover && !may_concern_records(&plan.findings);
+    if only_tidies && target.inputs.is_clean() && target.inputs.on_loss == OnLoss::Ask {
         plan.steps.clear();
         plan.verdict = Verdict::Nothing;
     }

@@ -1,9 +1,5 @@
 //! Defines `LogTarget`: one partition directory to plan, with its file listing, its topic's settings and its checkpoint
-//! entries. `discover` creates the targets, and the planner and the salvage read them.
-//!
-//! A *shortcut* is the permission to skip most batches of an unflushed segment, because only the broker's process has
-//! crashed and the page cache survived. A *donor* is another copy of the partition, from which a salvage takes intact
-//! batches.
+//! entries. `discover` creates the targets, and the planners of a recovery and of a repair read them.
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -11,11 +7,11 @@ use std::path::PathBuf;
 use crate::disk::{DiskEntryKind, FileStat, ListedEntry, Storage};
 use crate::engine::job::worker_pool::ReadSize;
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::read::evidence::{is_compaction_gap, leftovers};
-use crate::engine::read::file_metadata::stamp;
-use crate::engine::read::process_crash::{Shortcuts, SkippableSegment};
+use crate::engine::read::evidence::{is_compaction_gap, orphan_index_bases};
+use crate::engine::read::file_metadata::file_stamp;
+use crate::engine::read::process_crash::{SegmentShortcuts, SkippableSegment};
 use crate::engine::read::segment_file::read_epochs;
-use crate::engine::read::startup_facts::access;
+use crate::engine::read::startup_facts::owner_and_mode;
 use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
@@ -46,20 +42,20 @@ pub(in crate::engine) fn remove_temp_step(temp: &FileStamp) -> Step {
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::engine) struct LogTarget {
+    /// The index of `log_dir` in `log.dirs`.
     pub(in crate::engine) dir_index: usize,
     pub(in crate::engine) log_dir: PathBuf,
     pub(in crate::engine) dir_name: String,
-    pub(in crate::engine) parsed: DirName,
+    pub(in crate::engine) parsed_name: DirName,
     /// The settings and checkpoint entries that affect its recovery.
     pub(in crate::engine) inputs: RecoveryInputs,
     /// Whether a running broker has renamed the directory since its log dir was listed.
-    pub(in crate::engine) has_left: bool,
-    /// Why the directory could not be listed.
+    pub(in crate::engine) was_renamed: bool,
     pub(in crate::engine) listing_error: Option<FileError>,
     /// Its entries, without krescue's temporary files.
     pub(in crate::engine) entries: Vec<DirEntry>,
     /// Files whose names are not UTF-8, in lossy form. Java's `File` cannot find them, so Kafka skips them.
-    pub(in crate::engine) not_utf8: Vec<FileStamp>,
+    pub(in crate::engine) non_utf8_files: Vec<FileStamp>,
     /// The base offset and length of each segment, in order.
     pub(in crate::engine) segments: Vec<(Offset, u64)>,
     /// Temporary files that an earlier run left.
@@ -72,23 +68,24 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_tiered: bool,
     /// Whether a truncation below the high watermark needs the operator's decision, even if it deletes no valid record.
     pub(in crate::engine) protects_acknowledged: bool,
-    /// Whether the operator has named a repair or a donor for it.
+    /// Whether the operator has named a repair for it, or another copy to take intact batches from.
     pub(in crate::engine) has_named_repair: bool,
     /// How much of this replica its running leader is proved to have.
-    pub(in crate::engine) proof: Option<CopyProof>,
-    /// The log end offset below the high watermark that an operator has accepted.
+    pub(in crate::engine) leader_proof: Option<CopyProof>,
+    /// The log end offset that an operator has accepted after a loss of records. That loss is then only a note.
     pub(in crate::engine) accepted_end: Option<Offset>,
     /// The user that Kafka runs as; `None` if that is root or unknown.
     pub(in crate::engine) broker_user: Option<StartupUser>,
-    /// Whether this user lacks a permission that startup needs.
-    pub(in crate::engine) is_denied: bool,
+    /// Whether `broker_user` lacks a permission that startup needs.
+    pub(in crate::engine) lacks_permission: bool,
     /// The bytes of segments that startup would scan, estimated from names and sizes.
-    pub(in crate::engine) scan_estimate: u64,
+    pub(in crate::engine) startup_scan_bytes: u64,
     /// Whether planning it takes a long read or only small ones, which decides its work queue.
-    pub(in crate::engine) reads: ReadSize,
-    pub(in crate::engine) shortcuts: Shortcuts,
-    /// The base offsets of the flushed segments that a verification reads; `None` for all.
-    pub(in crate::engine) verified_bases: Option<RangeInclusive<Offset>>,
+    pub(in crate::engine) read_size: ReadSize,
+    /// For each large unflushed segment, whether a scan may skip most of it because only the broker's process crashed.
+    pub(in crate::engine) shortcuts: SegmentShortcuts,
+    /// The base offsets of the flushed segments to read when those are checked for damage too; `None` for all.
+    pub(in crate::engine) bases_to_verify: Option<RangeInclusive<Offset>>,
 }
 
 impl LogTarget {
@@ -104,12 +101,19 @@ impl LogTarget {
         self.segments.last().map(|(base, _)| *base)
     }
 
-    /// Returns the offsets of its producer snapshots.
-    pub(in crate::engine) fn snapshot_offsets(&self) -> impl Iterator<Item = Offset> {
-        self.entries.iter().filter_map(|entry| PartitionFile::parse(&entry.stamp.name).offset_if(FileKind::Snapshot))
+    pub(super) fn segment_len(&self, base_offset: Offset) -> Option<u64> {
+        let at = self.segments.binary_search_by_key(&base_offset, |(base, _)| *base).ok()?;
+        self.segments.get(at).map(|(_, len)| *len)
     }
 
-    /// Checks whether Kafka's startup trusts the files of the segment that ends at `next`, instead of recovering it.
+    pub(in crate::engine) fn snapshot_offsets(&self) -> impl Iterator<Item = Offset> {
+        self.entries
+            .iter()
+            .filter_map(|entry| PartitionFile::parse(&entry.stamp.name).offset_of_kind(FileKind::Snapshot))
+    }
+
+    /// Checks whether Kafka's startup loads a segment without recovering it. `next` is the base offset of the segment
+    /// after it, or `None` for the active one.
     pub(in crate::engine) fn is_flushed(&self, next: Option<Offset>) -> bool {
         self.inputs.is_clean() || next.is_some_and(|next| next <= self.inputs.recovery_point_or_zero())
     }
@@ -120,8 +124,7 @@ impl LogTarget {
         self.entries.get(place).filter(|entry| entry.stamp.name == name)
     }
 
-    /// Checks whether it has the file of this kind at an offset.
-    pub(in crate::engine) fn has(&self, offset: Offset, kind: FileKind) -> bool {
+    pub(in crate::engine) fn has_file(&self, offset: Offset, kind: FileKind) -> bool {
         self.entry(&segment_file_name(offset, kind)).is_some()
     }
 
@@ -131,13 +134,13 @@ impl LogTarget {
     }
 
     /// Checks whether a swap is unfinished. The segments can then overlap or have gaps.
-    pub(in crate::engine) fn has_swap(&self) -> bool {
+    pub(in crate::engine) fn has_swap_file(&self) -> bool {
         let mut files = self.entries.iter().map(|file| PartitionFile::parse(&file.stamp.name));
         files.any(|file| matches!(file, PartitionFile::Swap { .. }))
     }
 
     /// Reads the producer snapshot at an offset; `None` if it is missing, unreadable or corrupt.
-    pub(in crate::engine) fn snapshot(&self, storage: &dyn Storage, offset: Offset) -> Option<Vec<SnapshotEntry>> {
+    pub(in crate::engine) fn read_snapshot(&self, storage: &dyn Storage, offset: Offset) -> Option<Vec<SnapshotEntry>> {
         let entry = self.entry(&segment_file_name(offset, FileKind::Snapshot))?;
         let path = self.path().join(&entry.stamp.name);
         let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
@@ -145,26 +148,26 @@ impl LogTarget {
     }
 
     /// Returns the part of a `SegmentContext` that all its segments share, such as the leader epochs and checkpoints.
-    pub(in crate::engine) fn log_context(&self, storage: &dyn Storage) -> SegmentContext {
+    pub(in crate::engine) fn read_log_context(&self, storage: &dyn Storage) -> SegmentContext {
         let files = self.entries.iter().map(|file| (&*file.stamp.name, file.stamp.len));
         SegmentContext {
             epochs: read_epochs(storage, &self.path()),
             is_gapless: self.is_gapless,
             dirty_from: self.dirty_from,
-            leftovers: leftovers(files),
+            orphan_index_bases: orphan_index_bases(files),
             checkpoints: [self.inputs.recovery_point, self.inputs.high_watermark],
             ..SegmentContext::default()
         }
     }
 
     /// Checks whether compaction, now or earlier, can have left the gap between two segments that starts at `from`.
-    pub(in crate::engine) fn may_have_compacted(&self, storage: &dyn Storage, from: Offset) -> bool {
+    pub(in crate::engine) fn may_be_compaction_gap(&self, storage: &dyn Storage, from: Offset) -> bool {
         let files = self.entries.iter().map(|file| (&*file.stamp.name, file.stamp.len));
-        !self.is_gapless || is_compaction_gap(storage, &self.path(), &self.segments, &leftovers(files), from)
+        !self.is_gapless || is_compaction_gap(storage, &self.path(), &self.segments, &orphan_index_bases(files), from)
     }
 
     /// Returns a request to scan a whole segment without comparing its indexes with the disk.
-    pub(in crate::engine) fn scan_of(&self, base_offset: Offset, len: u64) -> ScanRequest {
+    pub(in crate::engine) fn scan_request(&self, base_offset: Offset, len: u64) -> ScanRequest {
         ScanRequest {
             base_offset,
             log: SegmentLocation { file: segment_file_name(base_offset, FileKind::Log), start: 0, len },
@@ -174,39 +177,36 @@ impl LogTarget {
         }
     }
 
-    /// Fills in the fields that depend on the directory listing.
-    pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<ListedEntry>) {
-        let files = listed
-            .iter()
-            .filter(|file| file.stat.kind == DiskEntryKind::File)
-            .map(|file| (file.name.as_str(), &file.stat));
-        let mut all = dir.map(|stat| (".", stat)).into_iter().chain(files);
-        self.is_denied = self
-            .broker_user
-            .as_ref()
-            .is_some_and(|user| all.any(|(name, stat)| is_denied_in_partition(user, name, access(stat))));
+    /// Fills in the fields that depend on the directory listing. With `dir`, the directory's own mode is checked too.
+    pub(in crate::engine) fn set_listing(&mut self, dir: Option<&FileStat>, listed: Vec<ListedEntry>) {
+        let files = listed.iter().filter(|file| file.stat.kind == DiskEntryKind::File);
+        let files = files.map(|file| (file.name.as_str(), &file.stat));
+        let mut stats = dir.map(|stat| (".", stat)).into_iter().chain(files);
+        let user = self.broker_user.as_ref();
+        self.lacks_permission =
+            user.is_some_and(|user| stats.any(|(name, stat)| is_denied_in_partition(user, name, owner_and_mode(stat))));
         self.entries = Vec::with_capacity(listed.len());
-        self.not_utf8.clear();
+        self.non_utf8_files.clear();
         self.temp_files.clear();
         for entry in listed {
-            let is_own = is_temp_file(&entry);
-            let stamp = stamp(entry.name, &entry.stat);
+            let is_temp = is_temp_file(&entry);
+            let stamp = file_stamp(entry.name, &entry.stat);
             // Kafka lists snapshots with a different API, and such a name makes its startup fail.
             if !entry.is_utf8 && !stamp.name.ends_with(".snapshot") {
-                self.not_utf8.push(stamp);
-            } else if is_own {
+                self.non_utf8_files.push(stamp);
+            } else if is_temp {
                 self.temp_files.push(stamp);
             } else {
-                self.entries.push(DirEntry { kind: plan_kind(entry.stat.kind), stamp });
+                self.entries.push(DirEntry { kind: to_entry_kind(entry.stat.kind), stamp });
             }
         }
         self.segments = self.find_segments();
-        self.scan_estimate = self.scanned_at_startup().map(|(_, len)| len).sum();
+        self.startup_scan_bytes = self.scanned_at_startup().map(|(_, len)| len).sum();
     }
 
-    /// Gives up the listing, so that it is not in memory twice. The plan takes it in place of its own copy: freeing the
-    /// newer copy leaves no holes in the heap.
-    pub(in crate::engine) fn give_listing_to(&mut self, plan: &mut PartitionPlan) {
+    /// Drops this target's listing, so that it is not in memory twice. If the plan's `stamps` are an equal copy, the
+    /// listing replaces them, because freeing the newer copy leaves no holes in the heap.
+    pub(in crate::engine) fn move_listing_into(&mut self, plan: &mut PartitionPlan) {
         let entries = std::mem::take(&mut self.entries);
         if entries.iter().map(|file| &file.stamp).eq(&plan.stamps) {
             plan.stamps = entries.into_iter().map(|file| file.stamp).collect();
@@ -216,24 +216,26 @@ impl LogTarget {
 
     fn find_segments(&self) -> Vec<(Offset, u64)> {
         let files = self.entries.iter().filter(|entry| entry.kind == EntryKind::File).map(|entry| &entry.stamp);
-        let segment = |file: &FileStamp| Some((PartitionFile::parse(&file.name).offset_if(FileKind::Log)?, file.len));
+        let segment =
+            |file: &FileStamp| Some((PartitionFile::parse(&file.name).offset_of_kind(FileKind::Log)?, file.len));
         let mut segments: Vec<(Offset, u64)> = files.filter_map(segment).collect();
         segments.sort();
         segments
     }
 
-    /// Returns the total size of its segments; 0 for a `-delete` directory.
+    /// Returns the segments that are worth reading. A `-delete` directory has none.
+    fn relevant_segments(&self) -> &[(Offset, u64)] {
+        if matches!(self.parsed_name, DirName::Delete(_)) { &[] } else { self.segments.as_slice() }
+    }
+
     pub(in crate::engine) fn log_bytes(&self) -> u64 {
-        if matches!(self.parsed, DirName::Delete(_)) {
-            return 0;
-        }
-        self.segments.iter().map(|(_, len)| len).sum()
+        self.relevant_segments().iter().map(|(_, len)| len).sum()
     }
 
     /// Returns the base offset and the length of each segment that a verification reads besides the unflushed ones.
-    pub(in crate::engine) fn verified_segments(&self) -> impl Iterator<Item = &(Offset, u64)> {
-        let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
-        segments.iter().filter(|(base, _)| self.verified_bases.as_ref().is_none_or(|bases| bases.contains(base)))
+    pub(in crate::engine) fn segments_to_verify(&self) -> impl Iterator<Item = &(Offset, u64)> {
+        let segments = self.relevant_segments();
+        segments.iter().filter(|(base, _)| self.bases_to_verify.as_ref().is_none_or(|bases| bases.contains(base)))
     }
 
     /// Returns the shortcut of the segment, if the request is for the whole file as it was listed.
@@ -243,7 +245,7 @@ impl LogTarget {
     ) -> Option<&Result<SkippableSegment, FullReadReason>> {
         let (base, shortcut) = self.shortcuts.iter().find(|(base, _)| *base == request.base_offset)?;
         let is_listed = self.segments.binary_search(&(*base, request.log.len)).is_ok();
-        (is_listed && request.log == self.scan_of(*base, request.log.len).log).then_some(shortcut)
+        (is_listed && request.log == self.scan_request(*base, request.log.len).log).then_some(shortcut)
     }
 
     /// Makes the next plan read in full what could have been skipped.
@@ -256,31 +258,31 @@ impl LogTarget {
     /// Returns the base offset and length of each segment that Kafka scans at startup: after an unclean shutdown those
     /// from the recovery point on, and always those without an offset index.
     pub(in crate::engine) fn scanned_at_startup(&self) -> impl Iterator<Item = &(Offset, u64)> {
-        let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
+        let segments = self.relevant_segments();
         let point = self.inputs.recovery_point_or_zero();
-        let first = segments.iter().rfind(|(base, _)| *base <= point);
-        let first = first.map_or(Offset(i64::MIN), |(base, _)| *base);
-        segments
-            .iter()
-            .filter(move |(base, _)| *base >= first && !self.inputs.is_clean() || !self.has(*base, FileKind::Index))
+        let at_point = segments.iter().rfind(|(base, _)| *base <= point);
+        let first = at_point.map_or(Offset(i64::MIN), |(base, _)| *base);
+        let is_unflushed = move |base: Offset| base >= first && !self.inputs.is_clean();
+        segments.iter().filter(move |(base, _)| is_unflushed(*base) || !self.has_file(*base, FileKind::Index))
     }
 
-    /// Estimates how much its recovery reads. Of the batches that `prescan` has checked, that is only the indexes.
-    pub(in crate::engine) fn startup_reads(&self, scans: Option<&ScanStore>) -> ReadSize {
+    /// Estimates how much its recovery reads. Where a saved scan covers the batches, only their indexes are read, which
+    /// are taken to be `BYTES_PER_INDEX_BYTE` times smaller.
+    pub(in crate::engine) fn startup_read_size(&self, scans: Option<&ScanStore>) -> ReadSize {
         const BYTES_PER_INDEX_BYTE: u64 = 400;
-        let reads = ReadSize::of(self.scan_estimate);
+        let reads = ReadSize::from_bytes(self.startup_scan_bytes);
         if reads != ReadSize::Long {
             return reads;
         }
         let Some(scans) = scans else { return reads };
         let paths = self.scanned_at_startup().map(|(base, _)| self.file_path(*base, FileKind::Log));
         let covered: u64 = paths.map(|path| scans.covered_bytes(&path)).sum();
-        ReadSize::of(self.scan_estimate.saturating_sub(covered) + covered / BYTES_PER_INDEX_BYTE)
+        ReadSize::from_bytes(self.startup_scan_bytes.saturating_sub(covered) + covered / BYTES_PER_INDEX_BYTE)
     }
 
-    /// Returns a plan without steps.
-    pub(in crate::engine) fn untouched(&self, verdict: Verdict) -> PartitionPlan {
-        let partition = self.parsed.partition().cloned();
+    /// Returns a plan that has the checkpoint entries and the listing, but no steps and no segments.
+    pub(in crate::engine) fn empty_plan(&self, verdict: Verdict) -> PartitionPlan {
+        let partition = self.parsed_name.partition().cloned();
         PartitionPlan {
             recovery_point: self.inputs.recovery_point,
             high_watermark: self.inputs.high_watermark,
@@ -290,14 +292,13 @@ impl LogTarget {
         }
     }
 
-    /// Returns a plan without steps that lists the segments as unread.
-    pub(in crate::engine) fn unread(&self, verdict: Verdict) -> PartitionPlan {
+    pub(in crate::engine) fn plan_with_unread_segments(&self, verdict: Verdict) -> PartitionPlan {
         let segments = self.segments.iter().map(|(base, len)| SegmentSummary::unread(*base, *len)).collect();
-        PartitionPlan { segments, ..self.untouched(verdict) }
+        PartitionPlan { segments, ..self.empty_plan(verdict) }
     }
 }
 
-pub(in crate::engine) fn plan_kind(kind: DiskEntryKind) -> EntryKind {
+pub(in crate::engine) fn to_entry_kind(kind: DiskEntryKind) -> EntryKind {
     match kind {
         DiskEntryKind::File => EntryKind::File,
         DiskEntryKind::Dir => EntryKind::Dir,

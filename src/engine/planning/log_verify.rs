@@ -19,19 +19,19 @@ use crate::plan::retention::TimeSource;
 use crate::plan::{PartitionPlan, SegmentSummary};
 use crate::terms::{CommandLine, Offset, Position, Timestamp, lead_in, limits};
 
-const NEXT: &str = "Restore the segment from a backup, if you have one.";
+const RESTORE_FROM_BACKUP: &str = "Restore the segment from a backup, if you have one.";
 
-/// Returns scan requests for the segments that recovery did not read.
-pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> Vec<ScanRequest> {
+/// Returns scan requests for the segments that the recovery in `plan` did not read.
+pub(in crate::engine) fn unscanned_segment_requests(target: &LogTarget, plan: &PartitionPlan) -> Vec<ScanRequest> {
     let scanned = plan.segments.iter().filter(|segment| segment.scanned);
     let scanned: BTreeSet<Offset> = scanned.map(|segment| segment.base_offset).collect();
-    let unread = target.verified_segments().filter(|(base, _)| !scanned.contains(base));
-    unread.map(|&(base, len)| target.scan_of(base, len)).collect()
+    let unread = target.segments_to_verify().filter(|(base, _)| !scanned.contains(base));
+    unread.map(|&(base, len)| target.scan_request(base, len)).collect()
 }
 
 /// Adds a verification scan's summary and findings to the plan. Returns whether the time index or the transaction index
 /// contradicts the batches. The caller then reads the log again to look for damage that no checksum shows.
-pub(in crate::engine) fn take_scan(
+pub(in crate::engine) fn add_scan_to_plan(
     reader: &SegmentReader<'_>,
     target: &LogTarget,
     plan: &mut PartitionPlan,
@@ -40,35 +40,36 @@ pub(in crate::engine) fn take_scan(
 ) -> bool {
     let summary = SegmentSummary::of_scan(scan);
     match plan.segments.binary_search_by_key(&scan.base_offset, |segment| segment.base_offset) {
-        Ok(known) => {
-            if let Some(known) = plan.segments.get_mut(known) {
-                *known = summary;
+        Ok(at) => {
+            if let Some(segment) = plan.segments.get_mut(at) {
+                *segment = summary;
             }
         }
-        Err(place) => plan.segments.insert(place, summary),
+        Err(at) => plan.segments.insert(at, summary),
     }
-    plan.findings.extend(log_finding(scan));
+    plan.findings.extend(early_stop_finding(scan));
     let mut last_time = None;
-    let mut of_indexes: Vec<_> = index_findings(reader, target, scan, &mut last_time).collect();
+    let mut findings: Vec<_> = index_findings(reader, target, scan, &mut last_time).collect();
     if let Some(finding) = age_finding(target, scan, last_time)
-        && of_indexes.iter().all(|other| other.file != finding.file)
+        && findings.iter().all(|other| other.file != finding.file)
     {
-        of_indexes.push(finding);
+        findings.push(finding);
     }
-    of_indexes.retain(|new| !plan.findings.iter().any(|known| known.code == new.code && known.file == new.file));
-    plan.findings.append(&mut of_indexes);
-    plan.findings.extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
+    findings.retain(|new| !plan.findings.iter().any(|old| old.code == new.code && old.file == new.file));
+    plan.findings.append(&mut findings);
+    plan.findings.extend(epochs.and_then(|checkpoint| epoch_finding(checkpoint, target, scan)));
     // Kafka ends the time index with the largest timestamp when it closes a segment.
-    let is_closed = target.active_base() != Some(scan.base_offset);
+    let is_closed = target.active_base() != Some(scan.base_offset) || target.inputs.is_clean();
     let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
-    (is_closed || target.inputs.is_clean()) && target.has(scan.base_offset, FileKind::TimeIndex) && last_time != largest
-        || !lists_aborts(reader, target, scan)
+    let has_wrong_last_time =
+        is_closed && target.has_file(scan.base_offset, FileKind::TimeIndex) && last_time != largest;
+    has_wrong_last_time || !txn_index_matches(reader, target, scan)
 }
 
 /// Returns the finding for an intact segment that Kafka takes for older than it is. `last_time` ends its time index.
 fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timestamp>) -> Option<Finding> {
     // Kafka neither closes a stray log at shutdown nor runs retention on it. Snapshots limit the metadata log.
-    if is_stray_dir(&target.dir_name) || target.parsed.is_cluster_metadata() {
+    if is_stray_dir(&target.dir_name) || target.parsed_name.is_cluster_metadata() {
         return None;
     }
     let base = scan.base_offset;
@@ -78,20 +79,26 @@ fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timesta
     }
     let (newest, _) = scan.largest_timestamp?;
     let wrong = if let Some(indexed) = last_time.filter(|time| time.0 >= 0) {
-        WrongAge::of(indexed, TimeSource::TimeIndex, newest)
+        WrongAge::detect(indexed, TimeSource::TimeIndex, newest)
     } else {
         let mtime_ns = target.entry(&segment_file_name(base, FileKind::Log))?.stamp.mtime_ns;
-        WrongAge::of(Timestamp(mtime_ns.div_euclid(1_000_000)), TimeSource::FileTime, newest)
+        WrongAge::detect(Timestamp(mtime_ns.div_euclid(1_000_000)), TimeSource::FileTime, newest)
     };
     Some(wrong?.finding(base, Severity::Warning))
 }
 
-/// Checks whether a recovered segment that lacks an index disagrees with the leader epochs or with the snapshot after it.
-pub(in crate::engine) fn is_contradicted(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
+/// Checks whether a recovered segment disagrees with the leader epochs or the producer snapshot after it. The caller
+/// then looks for damage that no checksum shows. A segment that has both its indexes is not compared.
+pub(in crate::engine) fn contradicts_epochs_or_snapshot(
+    reader: &SegmentReader<'_>,
+    target: &LogTarget,
+    scan: &SegmentScan,
+) -> bool {
     let base = scan.base_offset;
-    if target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex) {
+    if target.has_file(base, FileKind::Index) && target.has_file(base, FileKind::TimeIndex) {
         return false;
     }
+    // The scan had too many producer events to keep, so a disagreement cannot be ruled out.
     let Some(events) = &scan.producers else {
         return true;
     };
@@ -100,17 +107,18 @@ pub(in crate::engine) fn is_contradicted(reader: &SegmentReader<'_>, target: &Lo
         _ => None,
     });
     let ends: BTreeMap<_, _> = runs.collect();
-    let snapshot = target.snapshot(reader.storage, scan.next_offset);
+    let snapshot = target.read_snapshot(reader.storage, scan.next_offset);
     let mut producers = snapshot.iter().flatten().filter(|producer| producer.last_offset >= base);
     producers.any(|producer| ends.get(&producer.producer_id) != Some(&(producer.last_offset, producer.last_sequence)))
         || read_epoch_checkpoint(reader.storage, &target.path(), limits::INDEX)
             .is_some_and(|epochs| epoch_finding(&epochs, target, scan).is_some())
 }
 
-/// Checks whether the `.txnindex` has exactly one entry for each ABORT marker.
-fn lists_aborts(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
+/// Checks whether the `.txnindex` has exactly one entry for each ABORT marker, and returns `false` if the markers are
+/// unknown. The first offset of a transaction that began in an earlier segment cannot be checked.
+fn txn_index_matches(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
     let mut bytes = Vec::new();
-    if target.has(scan.base_offset, FileKind::TxnIndex) {
+    if target.has_file(scan.base_offset, FileKind::TxnIndex) {
         let path = target.file_path(scan.base_offset, FileKind::TxnIndex);
         bytes = read_whole(reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()).unwrap_or_default();
     }
@@ -119,13 +127,12 @@ fn lists_aborts(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentSc
         aborts.len() == bytes.len() / txn_index::ENTRY_LEN
             && entries.zip(aborts).all(|(entry, abort)| {
                 (entry.producer_id, entry.last_offset) == (abort.producer_id, abort.offset)
-                    && (Some(entry.first_offset) == abort.first || entry.first_offset < scan.base_offset)
+                    && (Some(entry.first_offset) == abort.first_offset || entry.first_offset < scan.base_offset)
             })
     })
 }
 
-/// Returns the finding for a segment that does not scan to its end.
-fn log_finding(scan: &SegmentScan) -> Option<Finding> {
+fn early_stop_finding(scan: &SegmentScan) -> Option<Finding> {
     let (code, what) = match &scan.stop {
         ScanStop::EndOfFile => return None,
         ScanStop::Torn => (FindingCode::TornTail, "The last batch is incomplete".to_owned()),
@@ -152,49 +159,42 @@ fn log_finding(scan: &SegmentScan) -> Option<Finding> {
         ScanStop::Fatal { cause } => (FindingCode::Refused, cause.clone()),
     };
     let tail = scan.tail.clone().unwrap_or_default();
-    let bad = tail.bytes.saturating_sub(tail.good_bytes);
-    Some(
-        Finding::new(code, Severity::Loss, format!("{what}. Kafka does not check this segment at startup."))
-            .file(segment_file_name(scan.base_offset, FileKind::Log))
-            .at(scan.valid_up_to)
-            .offset(scan.next_offset)
-            .loses(bad, None)
-            .next(NEXT),
-    )
+    let corrupt_bytes = tail.bytes.saturating_sub(tail.good_bytes);
+    let text = format!("{what}. Kafka does not check this segment at startup.");
+    let finding = Finding::new(code, Severity::Loss, text).file(segment_file_name(scan.base_offset, FileKind::Log));
+    Some(finding.at(scan.valid_up_to).offset(scan.next_offset).loses(corrupt_bytes, None).next(RESTORE_FROM_BACKUP))
 }
 
 /// Compares the batches' leader epochs with the checkpoint, which followers use to find where their logs diverge.
-fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -> Option<Finding> {
+fn epoch_finding(checkpoint: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -> Option<Finding> {
     let log_start = target.inputs.log_start_or_zero();
-    let later = scan.signs.before_epochs.iter().skip(1).copied();
-    let mut runs = scan.epochs.iter().zip(later.chain([scan.next_offset]));
-    let (differs, _) = runs.find(|(start, end)| {
-        // Kafka drops the epochs below the log start offset at once, and a crash can lose that offset's checkpoint.
-        let first = known.first().filter(|entry| start.epoch <= entry.epoch);
+    // A run is the batches of one epoch: the entry for its start, and the offset after its last batch.
+    let run_ends = scan.signs.before_epochs.iter().skip(1).copied().chain([scan.next_offset]);
+    let mut runs = scan.epochs.iter().zip(run_ends);
+    let (mismatch, _) = runs.find(|(start, end)| {
+        // The checkpoint must give the run's epoch for `from`, the run's first offset that is still in the log. Kafka
+        // drops the epochs below the log start offset at once, but a crash can lose the new log start offset. So the
+        // checkpoint's first entry also counts as the start of the log, unless the run has a later epoch.
+        let first = checkpoint.first().filter(|entry| start.epoch <= entry.epoch);
         let from = first.map_or(log_start, |entry| entry.start_offset.max(log_start));
         let from = from.max(start.start_offset);
-        let at = known.partition_point(|entry| entry.start_offset <= from);
-        let entry = at.checked_sub(1).and_then(|at| known.get(at));
+        let at = checkpoint.partition_point(|entry| entry.start_offset <= from);
+        let entry = at.checked_sub(1).and_then(|at| checkpoint.get(at));
         *end > from && start.epoch.0 >= 0 && entry.map(|entry| entry.epoch) != Some(start.epoch)
     })?;
     let text = format!(
         "The batch at offset {} has leader epoch {}, which does not match \
          {LEADER_EPOCH_CHECKPOINT}. A follower may truncate at the wrong offset.",
-        differs.start_offset, differs.epoch
+        mismatch.start_offset, mismatch.epoch
     );
-    Some(
-        Finding::new(FindingCode::LeaderEpochsChanged, Severity::Warning, text)
-            .file(segment_file_name(scan.base_offset, FileKind::Log))
-            .offset(differs.start_offset)
-            .next(format!(
-                "Kafka does not repair this below the recovery point. Check the batch with {}.",
-                CommandLine::dump()
-            )),
-    )
+    let dump = CommandLine::dump();
+    let next = format!("Kafka does not repair this below the recovery point. Check the batch with {dump}.");
+    let finding = Finding::new(FindingCode::LeaderEpochsChanged, Severity::Warning, text);
+    Some(finding.file(segment_file_name(scan.base_offset, FileKind::Log)).offset(mismatch.start_offset).next(next))
 }
 
 /// Checks that each index is consistent with the segment. It need not equal a rebuilt one: a running broker considers
-/// an entry for each append, and a rebuild for each batch.
+/// an entry for each append, and a rebuild for each batch. The time index's last timestamp is put in `last_time`.
 fn index_findings(
     reader: &SegmentReader<'_>,
     target: &LogTarget,
@@ -206,7 +206,7 @@ fn index_findings(
     [FileKind::Index, FileKind::TimeIndex].into_iter().filter_map(move |kind| {
         let name = segment_file_name(scan.base_offset, kind);
         let path = target.path().join(&name);
-        // After a clean shutdown, Kafka takes trailing zeros for entries.
+        // `read_index` skips the preallocated zeros. After a clean shutdown, Kafka takes them for entries.
         let read = if is_active && !target.inputs.is_clean() {
             read_index(reader.storage, &path)
         } else {
@@ -215,20 +215,15 @@ fn index_findings(
         let mut cause = None;
         let problem = match read {
             Ok(bytes) if kind == FileKind::Index => {
-                let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
-                offset_index_problem(bytes, scan).or_else(|| {
-                    let fault = scan.index_fault.as_ref()?;
-                    let at = (fault.entry * offset_index::ENTRY_LEN) as u64;
-                    Some((at, fault.text.clone()))
-                })
+                offset_index_problem(used_bytes(&bytes, is_active, offset_index::ENTRY_LEN), scan)
             }
             Ok(bytes) => {
                 *last_time = time_index::decode(&bytes).next_back().map(|entry| entry.timestamp);
-                time_index_problem(entries(&bytes, is_active, time_index::ENTRY_LEN), scan)
+                time_index_problem(used_bytes(&bytes, is_active, time_index::ENTRY_LEN), scan)
             }
             Err(error) if error.is_not_found() => return None,
             Err(error) => {
-                cause = Some(error.file_error().after(lead_in::INDEX));
+                cause = Some(error.to_file_error().after(lead_in::INDEX));
                 Some((0, error.message()))
             }
         };
@@ -244,7 +239,7 @@ fn index_findings(
 }
 
 /// Returns an index's bytes, without the trailing zeros if the segment is active.
-fn entries(bytes: &[u8], is_active: bool, entry_len: usize) -> &[u8] {
+fn used_bytes(bytes: &[u8], is_active: bool, entry_len: usize) -> &[u8] {
     if !is_active {
         return bytes;
     }
@@ -252,13 +247,16 @@ fn entries(bytes: &[u8], is_active: bool, entry_len: usize) -> &[u8] {
     bytes.get(..used.next_multiple_of(entry_len).min(bytes.len())).unwrap_or(bytes)
 }
 
-fn offset_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)> {
-    let mut before: Option<offset_index::OffsetEntry> = None;
+/// The position in an index file at which it is wrong, and a clause that says how.
+type IndexProblem = (u64, String);
+
+fn offset_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<IndexProblem> {
+    let mut last: Option<offset_index::OffsetEntry> = None;
     for (number, entry) in offset_index::decode(bytes).enumerate() {
-        let rises = before
-            .is_none_or(|before| entry.relative_offset > before.relative_offset && entry.position > before.position);
-        let inside = u64::try_from(entry.position).is_ok_and(|at| at < scan.file_len);
-        if !rises || !inside || entry.relative_offset < 0 {
+        let rises =
+            last.is_none_or(|last| entry.relative_offset > last.relative_offset && entry.position > last.position);
+        let is_in_segment = u64::try_from(entry.position).is_ok_and(|at| at < scan.file_len);
+        if !rises || !is_in_segment || entry.relative_offset < 0 {
             let at = (number * offset_index::ENTRY_LEN) as u64;
             let text = format!(
                 "entry {number} of the offset index (offset {} at byte {}) is invalid",
@@ -267,21 +265,26 @@ fn offset_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String
             );
             return Some((at, text));
         }
-        before = Some(entry);
+        last = Some(entry);
     }
-    odd_length(bytes, offset_index::ENTRY_LEN)
+    partial_entry_problem(bytes, offset_index::ENTRY_LEN).or_else(|| {
+        // The scan has compared the entries with the batches.
+        let fault = scan.index_fault.as_ref()?;
+        Some(((fault.entry * offset_index::ENTRY_LEN) as u64, fault.text.clone()))
+    })
 }
 
-fn time_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)> {
-    let mut before: Option<time_index::TimeEntry> = None;
+fn time_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<IndexProblem> {
+    let mut last: Option<time_index::TimeEntry> = None;
     for (number, entry) in time_index::decode(bytes).enumerate() {
-        let rises = before
-            .is_none_or(|before| entry.relative_offset >= before.relative_offset && entry.timestamp > before.timestamp);
-        let last = scan.next_offset.0.wrapping_sub(scan.base_offset.0);
-        let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
-        let is_known = largest.is_none_or(|largest| entry.timestamp <= largest);
-        let inside = i64::from(entry.relative_offset) < last && is_known || scan.stop != ScanStop::EndOfFile;
-        if !rises || !inside || entry.relative_offset < 0 {
+        let rises =
+            last.is_none_or(|last| entry.relative_offset >= last.relative_offset && entry.timestamp > last.timestamp);
+        let relative_end = scan.next_offset.0.wrapping_sub(scan.base_offset.0);
+        let is_too_new = scan.largest_timestamp.is_some_and(|(largest, _)| entry.timestamp > largest);
+        // A scan that stopped early does not know where the segment ends.
+        let is_in_segment =
+            scan.stop != ScanStop::EndOfFile || i64::from(entry.relative_offset) < relative_end && !is_too_new;
+        if !rises || !is_in_segment || entry.relative_offset < 0 {
             let at = (number * time_index::ENTRY_LEN) as u64;
             let text = format!(
                 "entry {number} of the time index (offset {} at timestamp {}) is invalid",
@@ -290,15 +293,12 @@ fn time_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)>
             );
             return Some((at, text));
         }
-        before = Some(entry);
+        last = Some(entry);
     }
-    odd_length(bytes, time_index::ENTRY_LEN)
+    partial_entry_problem(bytes, time_index::ENTRY_LEN)
 }
 
-fn odd_length(bytes: &[u8], entry_len: usize) -> Option<(u64, String)> {
+fn partial_entry_problem(bytes: &[u8], entry_len: usize) -> Option<IndexProblem> {
     let rest = bytes.len() % entry_len;
-    (rest != 0).then(|| {
-        let at = (bytes.len() - rest) as u64;
-        (at, format!("the index ends with a partial entry of {rest} bytes"))
-    })
+    (rest != 0).then(|| ((bytes.len() - rest) as u64, format!("the index ends with a partial entry of {rest} bytes")))
 }

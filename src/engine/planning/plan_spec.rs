@@ -54,8 +54,7 @@ pub struct Decisions {
 }
 
 impl Decisions {
-    /// Returns the choice for one partition directory.
-    pub(in crate::engine) fn of(&self, log_dir: &Path, dir_name: &str, partition: &TopicPartition) -> OnLoss {
+    pub(in crate::engine) fn choice_for(&self, log_dir: &Path, dir_name: &str, partition: &TopicPartition) -> OnLoss {
         let by_dir = self.by_dir.get(&(log_dir.to_owned(), dir_name.to_owned()));
         let by_partition = self.by_partition.get(partition);
         by_dir.or(by_partition).copied().unwrap_or(self.others)
@@ -70,8 +69,7 @@ pub struct TruncationSpec {
 }
 
 impl TruncationSpec {
-    /// Returns the truncation target for a directory, if it has one.
-    pub(in crate::engine) fn target(&self, dir: &DirName) -> Option<TruncationTarget> {
+    pub(in crate::engine) fn target_for(&self, dir: &DirName) -> Option<TruncationTarget> {
         match dir {
             DirName::Normal(partition) => self.targets.get(partition).copied(),
             _ => None,
@@ -141,8 +139,9 @@ pub struct PlanSpec {
     pub records_damage: bool,
     /// Whether the broker is in ZooKeeper mode, in which a partition needs no `partition.metadata`.
     pub uses_zookeeper: bool,
-    /// The flushed segments that a verification reads, by the path of their partition dir. Of any other, it reads all.
-    pub(in crate::engine) verified_bases: BTreeMap<PathBuf, RangeInclusive<Offset>>,
+    /// The base offsets of the flushed segments to verify, by the path of their partition dir. In a partition without
+    /// an entry, all segments are verified.
+    pub(in crate::engine) bases_to_verify: BTreeMap<PathBuf, RangeInclusive<Offset>>,
 }
 
 impl PlanSpec {
@@ -174,11 +173,12 @@ impl PlanSpec {
             damage_state_dir: None,
             records_damage: false,
             uses_zookeeper: false,
-            verified_bases: BTreeMap::new(),
+            bases_to_verify: BTreeMap::new(),
         }
     }
 
-    /// Makes this the verification of `segments`, and of the unflushed segments of their partitions.
+    /// Restricts the plan to verifying `segments`, which an earlier recovery has skipped. It also reads the segments
+    /// between them, and the unflushed segments of their partitions.
     pub(crate) fn verify_only(&mut self, segments: &[SkippedSegment]) {
         self.reading = Reading::Everything;
         self.verify = true;
@@ -186,17 +186,21 @@ impl PlanSpec {
         for segment in segments {
             selection.extend(DirName::parse(&segment.dir_name).partition().cloned());
             let base = segment.base_offset;
-            let bases = self.verified_bases.entry(segment.log_dir.join(&segment.dir_name)).or_insert(base..=base);
+            let bases = self.bases_to_verify.entry(segment.log_dir.join(&segment.dir_name)).or_insert(base..=base);
             *bases = base.min(*bases.start())..=base.max(*bases.end());
         }
     }
 
-    pub(in crate::engine) fn is_live(&self) -> bool {
+    pub(in crate::engine) fn is_broker_running(&self) -> bool {
         self.beside != LogDirUse::NoBroker
     }
 
-    /// Returns the plan that consists of `log_dirs`.
-    pub(in crate::engine) fn plan_of(&self, act: PlanKind, log_dirs: Vec<LogDirPlan>) -> RecoveryPlan {
+    /// Checks that the broker is stopped, and that the plan only reads what startup reads and truncates nothing more.
+    pub(super) fn is_plain_recovery(&self) -> bool {
+        self.reading == Reading::AsBoot && !self.is_broker_running() && self.truncation.is_none()
+    }
+
+    pub(in crate::engine) fn build_plan(&self, act: PlanKind, log_dirs: Vec<LogDirPlan>) -> RecoveryPlan {
         RecoveryPlan {
             version_source: self.version_source.clone(),
             is_version_guessed: self.is_version_guessed,

@@ -1,63 +1,56 @@
 //! Takes the plans of unchanged partitions from an earlier scan, so that their segments are not read again.
 //!
-//! A partition counts as unchanged by the test that an apply uses: the same files with the same inodes, lengths and
-//! modification times, in a log dir with the same checkpoints and marker.
-//!
-//! A *stamp* records those values for one file. The *gate* (`ops::offline::gate`) is the last check of a plan's
-//! preconditions before a job starts.
+//! A partition counts as unchanged by the test that an apply uses: its files have the same *stamps* (name, inode,
+//! length and modification time), and its log dir has the same checkpoints and clean shutdown marker.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::discover::{DirReading, facts_of};
+use super::discover::{DirFactsResult, readable_dir_facts};
 use super::log_target::LogTarget;
-use super::plan_spec::{PlanSpec, Reading};
+use super::plan_spec::PlanSpec;
 use crate::log::{Finding, FindingCode};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, StepAction, Verdict};
 use crate::terms::Order;
 
-/// The result of an earlier scan.
 #[derive(Debug)]
 pub(crate) struct EarlierScan {
     pub(crate) plan: Arc<RecoveryPlan>,
-    /// Whether only the gate will see the new plan. The partitions are then not listed again, and their plans have no
-    /// stamps, so that no job would apply them.
+    /// Whether only the gate, the last check before a job starts, will see the new plan. The partitions are then not
+    /// listed again, and their plans have no stamps, so that no job would apply them.
     pub(crate) is_for_gate: bool,
 }
 
 /// The partition plans that a new scan may reuse.
 #[derive(Debug, Default)]
-pub(in crate::engine) struct Reusable<'a> {
+pub(in crate::engine) struct ReusablePlans<'a> {
     /// The plans by the index of their log dir and their dir name.
     plans: HashMap<(usize, &'a str), &'a PartitionPlan>,
     is_for_gate: bool,
 }
 
-impl<'a> Reusable<'a> {
-    pub(in crate::engine) fn new(earlier: &'a EarlierScan, spec: &PlanSpec, dirs: &[DirReading]) -> Self {
+impl<'a> ReusablePlans<'a> {
+    pub(in crate::engine) fn new(earlier: &'a EarlierScan, spec: &PlanSpec, dirs: &[DirFactsResult]) -> Self {
         let plan = &earlier.plan;
-        let is_same_kind = plan.is_recovery()
-            && plan.kafka_version == spec.kafka_version
-            && spec.truncation.is_none()
-            && spec.reading == Reading::AsBoot
-            && !spec.is_live();
+        let is_same_kind = plan.is_recovery() && plan.kafka_version == spec.kafka_version && spec.is_plain_recovery();
         let mut plans = HashMap::new();
         if !is_same_kind {
             return Self { plans, is_for_gate: earlier.is_for_gate };
         }
-        for (index, facts) in facts_of(dirs) {
-            let unchanged = plan
-                .log_dirs
-                .iter()
-                .filter(|dir| dir.path == facts.path && dir.stop == facts.stop && dir.stamps == facts.stamps);
-            let logs = unchanged.flat_map(|dir| &dir.partitions);
-            let logs = logs.filter(|log| is_independent(log) && !(spec.distrusts_marker && log.skipped_bytes() > 0));
-            plans.extend(logs.map(|log| ((index, log.dir_name.as_str()), log)));
+        for (index, facts) in readable_dir_facts(dirs) {
+            let same_path = plan.log_dirs.iter().filter(|dir| dir.path == facts.path);
+            let unchanged = same_path.filter(|dir| dir.stop == facts.stop_state && dir.stamps == facts.stamps);
+            for log in unchanged.flat_map(|dir| &dir.partitions) {
+                // `distrusts_marker` asks to ignore the clean shutdown marker. No batch may stay unread then.
+                let needs_full_read = spec.distrusts_marker && log.skipped_bytes() > 0;
+                if is_same_for_any_choice(log) && !needs_full_read {
+                    plans.insert((index, log.dir_name.as_str()), log);
+                }
+            }
         }
         Self { plans, is_for_gate: earlier.is_for_gate }
     }
 
-    /// Checks whether the directory of `target` must be listed.
     pub(in crate::engine) fn needs_listing(&self, target: &LogTarget) -> bool {
         !self.is_for_gate || self.find(target).is_none()
     }
@@ -65,21 +58,22 @@ impl<'a> Reusable<'a> {
     /// Returns the earlier plan of a partition; `None` if the partition must be read.
     pub(in crate::engine) fn find(&self, target: &LogTarget) -> Option<&PartitionPlan> {
         let plan = *self.plans.get(&(target.dir_index, target.dir_name.as_str()))?;
-        let is_usable = target.inputs.on_loss == OnLoss::Ask
-            && target.inputs.config == plan.config
-            && (self.is_for_gate || has_same_files(target, plan) && has_contents(plan));
+        // `OnLoss::Ask` means that the operator has chosen no repair for this partition.
+        let has_same_options = target.inputs.on_loss == OnLoss::Ask && target.inputs.config == plan.config;
+        let can_be_applied = || has_same_files(target, plan) && has_contents_in_memory(plan);
+        let is_usable = has_same_options && (self.is_for_gate || can_be_applied());
         is_usable.then_some(plan)
     }
 
     /// Returns a copy of the plan that `find` returns. A planned roll is removed, because the new plan decides on it
     /// again.
-    pub(in crate::engine) fn take(&self, target: &LogTarget) -> Option<PartitionPlan> {
+    pub(in crate::engine) fn copy_for_reuse(&self, target: &LogTarget) -> Option<PartitionPlan> {
         let mut plan = self.find(target)?.clone();
-        plan.unroll();
+        plan.remove_roll_steps();
         if self.is_for_gate {
             plan.stamps = Vec::new();
-            // The gate asks for the segments only to count a loss.
-            if plan.findings.iter().all(Finding::is_quiet) {
+            // The gate needs the segments only to count lost records.
+            if !may_concern_records(&plan.findings) {
                 plan.segments = Vec::new();
             }
         }
@@ -90,7 +84,12 @@ impl<'a> Reusable<'a> {
 /// Checks whether a repair option or a later plan may need the segments of this partition.
 pub(in crate::engine) fn may_be_planned_again(plan: &PartitionPlan) -> bool {
     let is_skipped = matches!(plan.verdict, Verdict::Skipped { .. });
-    !is_skipped && (!is_independent(plan) || plan.findings.iter().any(|finding| !finding.is_quiet()))
+    !is_skipped && (!is_same_for_any_choice(plan) || may_concern_records(&plan.findings))
+}
+
+/// Checks whether any finding can be about lost or damaged records: it names an offset, or is more than a routine note.
+pub(super) fn may_concern_records(findings: &[Finding]) -> bool {
+    !findings.iter().all(Finding::is_routine_note)
 }
 
 fn has_same_files(target: &LogTarget, plan: &PartitionPlan) -> bool {
@@ -98,12 +97,11 @@ fn has_same_files(target: &LogTarget, plan: &PartitionPlan) -> bool {
     stamps.order_by_key(|stamp| &stamp.name);
     stamps.into_iter().eq(&plan.stamps)
         && target.temp_files.is_empty()
-        && target.not_utf8.is_empty()
-        && !target.is_denied
+        && target.non_utf8_files.is_empty()
+        && !target.lacks_permission
 }
 
-/// Checks that the files which a plan writes are in memory.
-fn has_contents(plan: &PartitionPlan) -> bool {
+fn has_contents_in_memory(plan: &PartitionPlan) -> bool {
     plan.steps.iter().all(|step| match &step.action {
         StepAction::Write { content, .. } => content.bytes.is_some(),
         _ => true,
@@ -112,7 +110,7 @@ fn has_contents(plan: &PartitionPlan) -> bool {
 
 /// Checks that a plan stays the same whatever repair the operator chooses, and whether or not the log dir is marked
 /// clean afterward. With that marker, a new preallocated segment is created empty.
-fn is_independent(plan: &PartitionPlan) -> bool {
+fn is_same_for_any_choice(plan: &PartitionPlan) -> bool {
     let allocates = |action: &StepAction| matches!(action, StepAction::Allocate { .. });
     matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
         && !plan.steps.iter().any(|step| allocates(&step.action))
@@ -123,13 +121,13 @@ fn is_independent(plan: &PartitionPlan) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::{JobEvent, PlanSources, PlanUse, start_plan_from};
+    use crate::engine::{JobEvent, PlanSources, PlanUse, start_plan_with_sources};
 
     /// Returns a plan and the partitions that were scanned for it.
-    fn plan(spec: &PlanSpec, earlier: Option<&RecoveryPlan>) -> (RecoveryPlan, Vec<String>) {
-        let earlier = earlier.map(|plan| EarlierScan { plan: Arc::new(plan.clone()), is_for_gate: false });
-        let sources = PlanSources { earlier, ..PlanSources::default() };
-        let handle = start_plan_from(spec.clone(), sources).unwrap();
+    fn plan(spec: &PlanSpec, earlier_scan: Option<&RecoveryPlan>) -> (RecoveryPlan, Vec<String>) {
+        let earlier_scan = earlier_scan.map(|plan| EarlierScan { plan: Arc::new(plan.clone()), is_for_gate: false });
+        let sources = PlanSources { earlier_scan, ..PlanSources::default() };
+        let handle = start_plan_with_sources(spec.clone(), sources).unwrap();
         let name = |event| match event {
             JobEvent::Segment { dir_name, .. } => Some(dir_name),
             _ => None,
@@ -147,8 +145,8 @@ mod tests {
         let spec = PlanSpec::new(demo.log_dirs, demo.kafka_version, demo.now);
         let (mut scan, _) = plan(&spec, None);
         let earlier = EarlierScan { plan: Arc::new(scan.clone()), is_for_gate: true };
-        let sources = PlanSources { earlier: Some(earlier), usage: PlanUse::Trial, ..PlanSources::default() };
-        let trial = start_plan_from(spec, sources).unwrap();
+        let sources = PlanSources { earlier_scan: Some(earlier), plan_use: PlanUse::Trial, ..PlanSources::default() };
+        let trial = start_plan_with_sources(spec, sources).unwrap();
         let logs = scan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
         for log in logs.filter(|log| log.dir_name != "payments-1") {
             log.stamps.clear();

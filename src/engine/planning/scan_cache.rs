@@ -20,62 +20,60 @@ use crate::plan::recovery::{ReplayRequest, ScanRequest};
 use crate::plan::salvage::RewritePart;
 use crate::terms::Offset;
 
-/// The bytes of memory that one cache may hold.
-const BUDGET: u64 = 64 << 20;
+const MAX_CACHE_BYTES: u64 = 64 << 20;
 
-/// The readings of the damaged partitions of one broker.
+/// What was read from the damaged partitions of one broker.
 #[derive(Default)]
 pub(crate) struct ScanCache {
     partitions: Mutex<HashMap<PathBuf, Arc<PartitionCache>>>,
-    held: Arc<AtomicU64>,
+    total_bytes: Arc<AtomicU64>,
 }
 
 impl ScanCache {
-    /// Returns the readings of a partition. They are empty if its files have changed.
-    pub(in crate::engine) fn of(&self, target: &LogTarget) -> Arc<PartitionCache> {
+    /// Returns the cache of a partition, or an empty one if its files have changed. Only `insert` stores that.
+    pub(in crate::engine) fn for_partition(&self, target: &LogTarget) -> Arc<PartitionCache> {
         let mut hasher = DefaultHasher::new();
         for stamp in target.entries.iter().map(|file| &file.stamp) {
             (&stamp.name, stamp.inode, stamp.len, stamp.mtime_ns).hash(&mut hasher);
         }
-        let files = hasher.finish();
+        let stamps_hash = hasher.finish();
         let path = target.path();
         let mut partitions = lock(&self.partitions);
-        if let Some(known) = partitions.get(&path).filter(|cache| cache.files == files) {
-            return Arc::clone(known);
+        if let Some(cached) = partitions.get(&path).filter(|cache| cache.stamps_hash == stamps_hash) {
+            return Arc::clone(cached);
         }
         partitions.remove(&path);
         Arc::new(PartitionCache {
-            files,
-            scans: Memo::new(&self.held),
-            replays: Memo::new(&self.held),
-            batches: Memo::new(&self.held),
-            assessments: Memo::new(&self.held),
-            salvages: Memo::new(&self.held),
+            stamps_hash,
+            scans: CachedReads::new(&self.total_bytes),
+            replays: CachedReads::new(&self.total_bytes),
+            valid_batches: CachedReads::new(&self.total_bytes),
+            assessments: CachedReads::new(&self.total_bytes),
+            salvages: CachedReads::new(&self.total_bytes),
         })
     }
 
-    /// Keeps the readings of a partition for later plans.
-    pub(in crate::engine) fn keep(&self, target: &LogTarget, readings: Arc<PartitionCache>) {
-        lock(&self.partitions).insert(target.path(), readings);
+    /// Keeps the cache of a partition for later plans.
+    pub(in crate::engine) fn insert(&self, target: &LogTarget, cache: Arc<PartitionCache>) {
+        lock(&self.partitions).insert(target.path(), cache);
     }
 }
 
 impl fmt::Debug for ScanCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ScanCache").field("held", &self.held).finish_non_exhaustive()
+        f.debug_struct("ScanCache").field("held", &self.total_bytes).finish_non_exhaustive()
     }
 }
 
-/// The readings of one partition.
+/// What was read from one partition. A *salvage* repairs damaged batches, and an *assessment* finds them.
 pub(in crate::engine) struct PartitionCache {
-    /// The hash of the stamps of its files.
-    files: u64,
-    pub(in crate::engine) scans: Memo<ScanKey, SegmentScan>,
-    pub(in crate::engine) replays: Memo<ReplayRequest, ReplayedEvents>,
+    stamps_hash: u64,
+    pub(in crate::engine) scans: CachedReads<ScanKey, SegmentScan>,
+    pub(in crate::engine) replays: CachedReads<ReplayRequest, ReplayedEvents>,
     /// The headers of a segment's valid batches. The key says whether the segment is damaged.
-    pub(in crate::engine) batches: Memo<bool, ValidBatches>,
-    pub(in crate::engine) assessments: Memo<SalvageInputs, DamageAssessment>,
-    pub(in crate::engine) salvages: Memo<SalvageInputs, SalvageResult>,
+    pub(in crate::engine) valid_batches: CachedReads<bool, ValidBatches>,
+    pub(in crate::engine) assessments: CachedReads<SalvageInputs, DamageAssessment>,
+    pub(in crate::engine) salvages: CachedReads<SalvageInputs, SalvageResult>,
 }
 
 impl PartitionCache {
@@ -103,24 +101,24 @@ pub(in crate::engine) enum ScanKey {
     Repaired { parts: Vec<RewritePart>, len: u64, limits: SegmentLimits },
 }
 
-/// The results of one kind of reading, by the offset at which it starts and its other inputs.
-pub(in crate::engine) struct Memo<K, V> {
+/// The cached results of one kind of read, by the offset at which the read starts and by its other inputs.
+pub(in crate::engine) struct CachedReads<K, V> {
     entries: Mutex<BTreeMap<Offset, Vec<(K, V)>>>,
-    /// The bytes that the whole cache holds. `own` is this memo's share, which is subtracted when it is dropped.
-    held: Arc<AtomicU64>,
-    own: AtomicU64,
+    /// The bytes that the whole cache holds. `own_bytes` is the share of these entries, and is subtracted on drop.
+    total_bytes: Arc<AtomicU64>,
+    own_bytes: AtomicU64,
 }
 
-impl<K: PartialEq, V: Clone> Memo<K, V> {
-    fn new(held: &Arc<AtomicU64>) -> Self {
-        Self { entries: Mutex::default(), held: Arc::clone(held), own: AtomicU64::new(0) }
+impl<K: PartialEq, V: Clone> CachedReads<K, V> {
+    fn new(total_bytes: &Arc<AtomicU64>) -> Self {
+        Self { entries: Mutex::default(), total_bytes: Arc::clone(total_bytes), own_bytes: AtomicU64::new(0) }
     }
 
     pub(in crate::engine) fn get(&self, start: Offset, key: &K) -> Option<V> {
-        self.view(start, key, V::clone)
+        self.with_value(start, key, V::clone)
     }
 
-    pub(in crate::engine) fn view<R>(&self, start: Offset, key: &K, view: impl FnOnce(&V) -> R) -> Option<R> {
+    pub(in crate::engine) fn with_value<R>(&self, start: Offset, key: &K, view: impl FnOnce(&V) -> R) -> Option<R> {
         let entries = lock(&self.entries);
         let (_, value) = entries.get(&start)?.iter().rfind(|(stored_key, _)| stored_key == key)?;
         Some(view(value))
@@ -129,11 +127,11 @@ impl<K: PartialEq, V: Clone> Memo<K, V> {
     /// Adds a copy of a value that has `heap_bytes`, if the budget allows.
     pub(in crate::engine) fn insert(&self, start: Offset, key: K, value: &V, heap_bytes: usize) {
         let bytes = (size_of::<(K, V)>() + heap_bytes) as u64;
-        if self.held.fetch_add(bytes, Ordering::Relaxed) + bytes > BUDGET {
-            self.held.fetch_sub(bytes, Ordering::Relaxed);
+        if self.total_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes > MAX_CACHE_BYTES {
+            self.total_bytes.fetch_sub(bytes, Ordering::Relaxed);
             return;
         }
-        self.own.fetch_add(bytes, Ordering::Relaxed);
+        self.own_bytes.fetch_add(bytes, Ordering::Relaxed);
         let mut entries = lock(&self.entries);
         let list = entries.entry(start).or_default();
         list.reserve_exact(1);
@@ -141,9 +139,9 @@ impl<K: PartialEq, V: Clone> Memo<K, V> {
     }
 }
 
-impl<K, V> Drop for Memo<K, V> {
+impl<K, V> Drop for CachedReads<K, V> {
     fn drop(&mut self) {
-        self.held.fetch_sub(*self.own.get_mut(), Ordering::Relaxed);
+        self.total_bytes.fetch_sub(*self.own_bytes.get_mut(), Ordering::Relaxed);
     }
 }
 
@@ -153,9 +151,9 @@ mod tests {
 
     #[test]
     fn the_budget_is_shared_and_a_dropped_partition_frees_its_part() {
-        let held = Arc::default();
-        let first = Memo::new(&held);
-        let second = Memo::new(&held);
+        let total_bytes = Arc::default();
+        let first = CachedReads::new(&total_bytes);
+        let second = CachedReads::new(&total_bytes);
         first.insert(Offset(0), (), &1, 40 << 20);
         second.insert(Offset(0), (), &2, 40 << 20);
         assert_eq!(first.get(Offset(0), &()), Some(1));

@@ -1,16 +1,14 @@
 //! Reads a log dir's top-level files: the clean shutdown marker, the checkpoints, and names that prevent startup.
 //!
-//! This also detects checkpointed high watermarks that belong to a deleted topic of the same name.
-//!
-//! Planners start from these `DirFacts`. An *accepted loss* is one that the operator has acknowledged, which krescue
-//! records in a file of the log dir. A *stamp* is a file's inode, length and modification time.
+//! Planners start from these `DirFacts`. They also show which checkpointed high watermarks belong to a deleted topic of
+//! the same name.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskError, LogDirListing, Storage, Volume};
-use crate::engine::read::file_metadata::stamp;
+use crate::disk::{DiskAction, DiskError, LogDirListing, ReadAt, Storage, Volume};
+use crate::engine::read::file_metadata::file_stamp;
 use crate::format::checkpoint::CheckpointFailure;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
@@ -24,8 +22,8 @@ use crate::plan::recreated::{CurrentDir, PartitionPast, has_times_of_copy};
 use crate::plan::{FileStamp, StopState};
 use crate::terms::{CommandLine, FileError, Offset, Timestamp, TopicPartition, limits};
 
-/// The top-level files whose stamps a plan records.
-pub(in crate::engine) const STAMPED: [&str; 7] = [
+/// The top-level files whose stamps (inode, length and modification time) a plan records, to detect a later change.
+pub(in crate::engine) const STAMPED_FILES: [&str; 7] = [
     ACCEPTED_LOSSES,
     CLEAN_SHUTDOWN_MARKER,
     CLEANER_CHECKPOINT,
@@ -42,9 +40,8 @@ const MAX_META_BYTES: u64 = 64 << 10;
 pub(in crate::engine) struct DirFacts {
     /// The path as the operator gave it.
     pub(in crate::engine) path: PathBuf,
-    pub(in crate::engine) stop: StopState,
+    pub(in crate::engine) stop_state: StopState,
     pub(in crate::engine) listing: LogDirListing,
-    /// The volume; `None` if it cannot be determined.
     pub(in crate::engine) volume: Option<Volume>,
     /// The recovery points as Kafka loads them: empty if the checkpoint is malformed.
     pub(in crate::engine) recovery_points: OffsetCheckpoint,
@@ -56,15 +53,15 @@ pub(in crate::engine) struct DirFacts {
     pub(in crate::engine) cleaner_offsets: OffsetCheckpoint,
     /// The user that Kafka runs as; `None` unless a plan checks the permissions for a startup.
     pub(in crate::engine) broker_user: Option<StartupUser>,
-    accepted: AcceptedLosses,
-    /// The partitions whose high watermark belongs to a deleted directory.
-    superseded: BTreeSet<TopicPartition>,
+    /// The losses that the operator has acknowledged, which krescue records in a file of the log dir.
+    accepted_losses: AcceptedLosses,
+    /// The partitions whose checkpointed high watermark belongs to a deleted directory of the same name.
+    stale_watermarks: BTreeSet<TopicPartition>,
     /// Whether a malformed checkpoint takes the dir offline after its logs are loaded.
-    pub(in crate::engine) checkpoint_io_error: bool,
+    pub(in crate::engine) goes_offline_after_load: bool,
     /// The read error of a checkpoint that recovery depends on. If it is set, no partition here can be planned.
-    pub(in crate::engine) unreadable: Option<FileError>,
+    pub(in crate::engine) checkpoint_read_error: Option<FileError>,
     pub(in crate::engine) findings: Vec<Finding>,
-    /// The stamps of the files in [`STAMPED`] that exist.
     pub(in crate::engine) stamps: Vec<FileStamp>,
 }
 
@@ -79,20 +76,19 @@ impl DirFacts {
     /// Returns the checkpointed high watermark, unless it describes another directory of the same partition.
     pub(in crate::engine) fn high_watermark_of(&self, dir: &DirName) -> Option<Offset> {
         let partition = dir.partition()?;
-        let is_own = !matches!(dir, DirName::Stray(_)) && !self.superseded.contains(partition);
+        let is_own = !matches!(dir, DirName::Stray(_)) && !self.stale_watermarks.contains(partition);
         if is_own { self.high_watermarks.get(partition) } else { None }
     }
 
     /// Returns the log end offset that was accepted for a partition since the broker last ran.
     pub(in crate::engine) fn accepted_end(&self, dir_name: &str) -> Option<Offset> {
-        let mut stamps = self.stamps.iter();
-        let checkpoint = stamps.find(|stamp| stamp.name == HIGH_WATERMARK_CHECKPOINT)?;
-        self.accepted.end_of(dir_name, checkpoint.mtime_ns)
+        let checkpoint = self.stamps.iter().find(|stamp| stamp.name == HIGH_WATERMARK_CHECKPOINT)?;
+        self.accepted_losses.accepted_end(dir_name, checkpoint.mtime_ns)
     }
 
     /// Returns the warning for a partition that leaves this log dir, if a loss of it is accepted here.
-    pub(in crate::engine) fn acceptance_left_behind(&self, dir_name: &str) -> Option<Finding> {
-        (self.accepted_end(dir_name).is_some() || self.accepted.has_segment_of(dir_name)).then(|| {
+    pub(in crate::engine) fn accepted_loss_warning(&self, dir_name: &str) -> Option<Finding> {
+        (self.accepted_end(dir_name).is_some() || self.accepted_losses.has_segment_of(dir_name)).then(|| {
             let text = "An accepted loss of this partition is recorded in the log dir that it leaves. The next check \
                         reports that loss again.";
             Finding::new(FindingCode::DecisionTaken, Severity::Warning, text)
@@ -111,42 +107,41 @@ impl DirFacts {
         path: &Path,
         recreated: &BTreeMap<String, Timestamp>,
     ) -> Result<Self, DiskError> {
-        let mut facts = Self::of_listing(LogDirListing::read(storage, path)?);
+        let mut facts = Self::from_listing(LogDirListing::read(storage, path)?);
         if facts.listing.file(ACCEPTED_LOSSES).is_some() {
-            facts.accepted = read_accepted_losses(storage, path);
+            facts.accepted_losses = read_accepted_losses(storage, path);
         }
         facts.read_checkpoints(storage);
         // A malformed checkpoint loads as empty, which would make every partition look deleted and created again.
         if facts.findings.is_empty() {
-            facts.superseded = superseded_watermarks(storage, &facts.listing, &facts.recovery_points, recreated);
+            facts.stale_watermarks = find_stale_watermarks(storage, &facts.listing, &facts.recovery_points, recreated);
         }
         facts.check_entry_names(storage);
         Ok(facts)
     }
 
-    /// Returns the facts of a log dir that is not created yet.
-    pub(in crate::engine) fn of_missing(path: &Path) -> Self {
-        Self::of_listing(LogDirListing::empty(path))
+    pub(in crate::engine) fn for_missing_dir(path: &Path) -> Self {
+        Self::from_listing(LogDirListing::empty(path))
     }
 
-    fn of_listing(listing: LogDirListing) -> Self {
+    fn from_listing(listing: LogDirListing) -> Self {
         let path = &listing.path;
-        let stop = if listing.has_marker() { StopState::Clean } else { StopState::Unclean };
+        let stop_state = if listing.has_clean_shutdown_marker() { StopState::Clean } else { StopState::Unclean };
         Self {
             path: path.clone(),
-            stop,
+            stop_state,
             volume: Volume::of(path).ok(),
             recovery_points: OffsetCheckpoint::default(),
             log_starts: OffsetCheckpoint::default(),
             high_watermarks: OffsetCheckpoint::default(),
             cleaner_offsets: OffsetCheckpoint::default(),
-            accepted: AcceptedLosses::default(),
+            accepted_losses: AcceptedLosses::default(),
             broker_user: None,
-            superseded: BTreeSet::new(),
-            checkpoint_io_error: false,
-            unreadable: None,
+            stale_watermarks: BTreeSet::new(),
+            goes_offline_after_load: false,
+            checkpoint_read_error: None,
             findings: Vec::new(),
-            stamps: stamps(&listing),
+            stamps: top_level_stamps(&listing),
             listing,
         }
     }
@@ -164,34 +159,34 @@ impl DirFacts {
             "Every partition starts at its first segment and deleted records come back",
             "Restore the file from its .tmp copy if that is intact. Otherwise delete it.",
         );
-        match self.checkpoint(storage, HIGH_WATERMARK_CHECKPOINT) {
+        match self.read_checkpoint(storage, HIGH_WATERMARK_CHECKPOINT) {
             Ok(checkpoint) => self.high_watermarks = checkpoint,
             Err(problem) => {
-                let if_io = "The log dir goes offline when its first partition is assigned";
-                let if_number = "Partitions stay unassigned although the broker appears to have started";
+                let if_io_error = "The log dir goes offline when its first partition is assigned";
+                let if_bad_number = "Partitions stay unassigned although the broker appears to have started";
                 let next = "Delete the file before you start the broker. High watermarks then start at 0 until the \
                     leaders update them.";
-                self.findings.push(problem.finding(HIGH_WATERMARK_CHECKPOINT, if_io, if_number).next(next));
+                self.findings.push(problem.finding(HIGH_WATERMARK_CHECKPOINT, if_io_error, if_bad_number).next(next));
             }
         }
-        match self.checkpoint(storage, CLEANER_CHECKPOINT) {
+        match self.read_checkpoint(storage, CLEANER_CHECKPOINT) {
             Ok(checkpoint) => self.cleaner_offsets = checkpoint,
             Err(problem) => {
-                let if_io = "The log dir goes offline";
-                let if_number = "The log cleaner crashes while the broker appears healthy";
+                let if_io_error = "The log dir goes offline";
+                let if_bad_number = "The log cleaner crashes while the broker appears healthy";
                 let next = "Delete the file before you start the broker. Compaction then starts over once.";
-                self.findings.push(problem.finding(CLEANER_CHECKPOINT, if_io, if_number).next(next));
+                self.findings.push(problem.finding(CLEANER_CHECKPOINT, if_io_error, if_bad_number).next(next));
             }
         }
     }
 
-    /// Reads a checkpoint that affects the recovery of every partition.
+    /// Reads a checkpoint that every recovery needs. If it is malformed, a finding gives its `effect` and `next` step.
     fn required_checkpoint(&mut self, storage: &dyn Storage, name: &str, effect: &str, next: &str) -> OffsetCheckpoint {
-        match self.checkpoint(storage, name) {
+        match self.read_checkpoint(storage, name) {
             Ok(checkpoint) => return checkpoint,
-            Err(CheckpointProblem::Unreadable(cause)) => self.unreadable = Some(cause),
+            Err(CheckpointProblem::Unreadable(cause)) => self.checkpoint_read_error = Some(cause),
             Err(problem @ CheckpointProblem::Malformed { .. }) => {
-                self.checkpoint_io_error |= problem.takes_offline();
+                self.goes_offline_after_load |= problem.takes_offline();
                 let offline = format!("{effect}, then the log dir goes offline");
                 self.findings.push(problem.finding(name, &offline, effect).next(next));
             }
@@ -199,7 +194,7 @@ impl DirFacts {
         OffsetCheckpoint::default()
     }
 
-    fn checkpoint(&self, storage: &dyn Storage, name: &str) -> Result<OffsetCheckpoint, CheckpointProblem> {
+    fn read_checkpoint(&self, storage: &dyn Storage, name: &str) -> Result<OffsetCheckpoint, CheckpointProblem> {
         if self.listing.entry(name).is_none() {
             return Ok(OffsetCheckpoint::default());
         }
@@ -210,27 +205,27 @@ impl DirFacts {
                 failure: error.failure(),
             }),
             Err(error) if error.is_not_found() => Ok(OffsetCheckpoint::default()),
-            Err(error) => Err(CheckpointProblem::Unreadable(error.file_error())),
+            Err(error) => Err(CheckpointProblem::Unreadable(error.to_file_error())),
         }
     }
 
     fn check_entry_names(&mut self, storage: &dyn Storage) {
-        let log_dir = |severity, text: &str| Finding::new(FindingCode::LogDir, severity, text);
+        let dir_finding = |severity, text: &str| Finding::new(FindingCode::LogDir, severity, text);
         if self.listing.is_empty() {
             let text = "The log dir is empty. A broker that was already formatted will not start.";
             let next = format!(
                 "Check that the volume is mounted before you format anything. {} has the steps for a new volume.",
                 CommandLine::preflight()
             );
-            self.findings.push(log_dir(Severity::Fatal, text).next(next));
+            self.findings.push(dir_finding(Severity::Fatal, text).next(next));
         } else if !self.listing.has_meta_properties() {
             let text = "meta.properties is missing. A KRaft broker will not start.";
             let next = "Check that this is the right directory and that its volume is mounted.";
-            self.findings.push(log_dir(Severity::Warning, text).next(next));
+            self.findings.push(dir_finding(Severity::Warning, text).next(next));
         } else if self.listing.file(META_PROPERTIES).is_some_and(|stat| stat.len == 0) {
             let text = "meta.properties is empty. The broker will not start.";
             let next = "Restore the file from another log dir of this broker, with this dir's directory.id.";
-            self.findings.push(log_dir(Severity::Fatal, text).file(META_PROPERTIES).next(next));
+            self.findings.push(dir_finding(Severity::Fatal, text).file(META_PROPERTIES).next(next));
         }
         for dir in self.listing.sub_dirs().filter(|dir| dir.parsed == DirName::Invalid) {
             let path = self.path.join(&dir.name);
@@ -246,7 +241,6 @@ impl DirFacts {
     }
 }
 
-/// Returns the next step for a directory whose name Kafka rejects.
 fn invalid_dir_advice(storage: &dyn Storage, dir: &Path) -> &'static str {
     if dir.file_name().is_none_or(|name| name != "lost+found") {
         return "Move the directory out of the log dir.";
@@ -258,7 +252,6 @@ fn invalid_dir_advice(storage: &dyn Storage, dir: &Path) -> &'static str {
     "Move log.dirs to a subdirectory. Do not delete this directory: it may contain files that fsck recovered."
 }
 
-/// The reason why a checkpoint is unusable.
 enum CheckpointProblem {
     Malformed { text: String, failure: CheckpointFailure },
     Unreadable(FileError),
@@ -269,10 +262,11 @@ impl CheckpointProblem {
         matches!(self, Self::Malformed { failure: CheckpointFailure::Io, .. })
     }
 
-    fn finding(&self, name: &str, if_io: &str, if_number: &str) -> Finding {
+    /// The effect of a malformed file depends on Kafka's exception: an `IOException`, or one for an invalid number.
+    fn finding(&self, name: &str, if_io_error: &str, if_bad_number: &str) -> Finding {
         match self {
             Self::Malformed { text, .. } => {
-                let effect = if self.takes_offline() { if_io } else { if_number };
+                let effect = if self.takes_offline() { if_io_error } else { if_bad_number };
                 Finding::new(FindingCode::CheckpointMalformed, Severity::Fatal, format!("{text}. {effect}.")).file(name)
             }
             Self::Unreadable(cause) => Finding::of_error(FindingCode::Unreadable, Severity::Fatal, cause).file(name),
@@ -282,26 +276,25 @@ impl CheckpointProblem {
 
 /// Reads a whole file of at most `limit` bytes.
 pub(in crate::engine) fn read_whole(storage: &dyn Storage, path: &Path, limit: u64) -> Result<Vec<u8>, DiskError> {
-    read_start(storage, path, limit, |_, len| len)
+    read_file_prefix(storage, path, limit, |_, len| len)
 }
 
-/// Reads as much of a file as `wanted` chooses, given the file and its length.
-pub(in crate::engine) fn read_start(
+/// Reads as many bytes as `choose_len` returns, given the file and its length. A file over `limit` bytes is an error.
+pub(in crate::engine) fn read_file_prefix(
     storage: &dyn Storage,
     path: &Path,
     limit: u64,
-    wanted: fn(&dyn crate::disk::ReadAt, u64) -> u64,
+    choose_len: fn(&dyn ReadAt, u64) -> u64,
 ) -> Result<Vec<u8>, DiskError> {
-    use crate::disk::DiskAction::Read;
     let file = storage.open(path)?;
-    let error = |source| DiskError::new(Read, path, source);
+    let error = |source| DiskError::new(DiskAction::Read, path, source);
     let len = file.opened_len().map_err(error)?;
-    let size = match usize::try_from(wanted(&*file, len)) {
+    let size = match usize::try_from(choose_len(&*file, len)) {
         Ok(size) if len <= limit => size,
         _ => {
             let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
             let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
-            return Err(DiskError::new(Read, path, std::io::Error::other(text)));
+            return Err(error(std::io::Error::other(text)));
         }
     };
     let mut bytes = vec![0; size];
@@ -310,20 +303,19 @@ pub(in crate::engine) fn read_start(
     Ok(bytes)
 }
 
-/// Returns the stamps of the files in [`STAMPED`] that exist.
-pub(in crate::engine) fn stamps(listing: &LogDirListing) -> Vec<FileStamp> {
-    STAMPED.iter().filter_map(|name| Some(stamp(*name, listing.entry(name)?))).collect()
+pub(in crate::engine) fn top_level_stamps(listing: &LogDirListing) -> Vec<FileStamp> {
+    STAMPED_FILES.iter().filter_map(|name| Some(file_stamp(*name, listing.entry(name)?))).collect()
 }
 
 /// Returns the partitions whose dirs were deleted and created again after the high watermarks were checkpointed.
-pub(in crate::engine) fn superseded_watermarks(
+pub(in crate::engine) fn find_stale_watermarks(
     storage: &dyn Storage,
     log_dir: &LogDirListing,
     recovery_points: &OffsetCheckpoint,
     recreated: &BTreeMap<String, Timestamp>,
 ) -> BTreeSet<TopicPartition> {
-    let [written, flushed] =
-        [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT].map(|name| log_dir.file(name).map(|file| file.mtime_ns));
+    let watermarks_written_at = log_dir.file(HIGH_WATERMARK_CHECKPOINT).map(|file| file.mtime_ns);
+    let points_written_at = log_dir.file(RECOVERY_POINT_CHECKPOINT).map(|file| file.mtime_ns);
     let deleted = log_dir.sub_dirs().filter_map(|sub_dir| match sub_dir.parsed {
         DirName::Delete(partition) => Some(partition),
         _ => None,
@@ -331,16 +323,16 @@ pub(in crate::engine) fn superseded_watermarks(
     let deleted: BTreeSet<_> = deleted.collect();
     let is_copy = LazyCell::new(|| {
         let bytes = read_whole(storage, &log_dir.path.join(META_PROPERTIES), MAX_META_BYTES).ok()?;
-        has_times_of_copy(&bytes, log_dir.file(META_PROPERTIES)?.mtime_ns, written?)
+        has_times_of_copy(&bytes, log_dir.file(META_PROPERTIES)?.mtime_ns, watermarks_written_at?)
     });
-    let newer = log_dir.sub_dirs().filter_map(|sub_dir| {
+    let created_again = log_dir.sub_dirs().filter_map(|sub_dir| {
         let is_moving_in = matches!(sub_dir.parsed, DirName::Future(_));
         let (DirName::Normal(partition) | DirName::Future(partition)) = sub_dir.parsed else {
             return None;
         };
         let past = PartitionPast {
-            checkpointed_at: written,
-            dropped_at: if recovery_points.get(&partition).is_none() { flushed } else { None },
+            checkpointed_at: watermarks_written_at,
+            dropped_at: if recovery_points.get(&partition).is_none() { points_written_at } else { None },
             has_deleted_dir: deleted.contains(&partition),
             is_moving_in,
             recreated_at: recreated.get(&*partition.topic).copied(),
@@ -350,9 +342,9 @@ pub(in crate::engine) fn superseded_watermarks(
             let created = storage.stat(&dir.join(PARTITION_METADATA)).or_else(|_| storage.stat(&dir));
             Some(CurrentDir::CreatedAt(created.ok()?.mtime_ns))
         };
-        past.is_of_deleted_dir(current, || *is_copy == Some(true)).then_some(partition)
+        past.is_checkpoint_of_deleted_dir(current, || *is_copy == Some(true)).then_some(partition)
     });
-    newer.collect()
+    created_again.collect()
 }
 
 #[cfg(test)]
@@ -381,7 +373,7 @@ mod tests {
             (LOG_START_CHECKPOINT, b""),
             (CLEAN_SHUTDOWN_MARKER, b""),
         ]);
-        assert_eq!(facts.stop, StopState::Clean);
+        assert_eq!(facts.stop_state, StopState::Clean);
         assert_eq!(codes(&facts), []);
         let partition = TopicPartition::new("t", 0);
         assert_eq!(facts.recovery_points.get(&partition), Some(Offset(42)));
@@ -391,7 +383,7 @@ mod tests {
     #[test]
     fn a_malformed_recovery_point_checkpoint_counts_as_empty_and_takes_the_dir_offline() {
         let facts = facts_with(&[(META_PROPERTIES, b"version=1\n"), (RECOVERY_POINT_CHECKPOINT, b"0\n9\nt 0 42\n")]);
-        assert!(facts.checkpoint_io_error);
+        assert!(facts.goes_offline_after_load);
         assert_eq!(facts.recovery_points, OffsetCheckpoint::default());
         assert_eq!(codes(&facts), [(FindingCode::CheckpointMalformed, Some(RECOVERY_POINT_CHECKPOINT))]);
     }
@@ -399,7 +391,7 @@ mod tests {
     #[test]
     fn an_invalid_number_does_not_take_the_dir_offline() {
         let facts = facts_with(&[(META_PROPERTIES, b"version=1\n"), (RECOVERY_POINT_CHECKPOINT, b"0\n1\nt 0 five\n")]);
-        assert!(!facts.checkpoint_io_error);
+        assert!(!facts.goes_offline_after_load);
         assert_eq!(facts.findings.len(), 1);
     }
 
@@ -409,7 +401,7 @@ mod tests {
         std::fs::write(dir.path().join(META_PROPERTIES), b"version=1\n").unwrap();
         std::fs::create_dir(dir.path().join(RECOVERY_POINT_CHECKPOINT)).unwrap();
         let facts = DirFacts::read(&RealStorage, dir.path()).unwrap();
-        assert!(facts.unreadable.is_some());
+        assert!(facts.checkpoint_read_error.is_some());
     }
 
     #[test]

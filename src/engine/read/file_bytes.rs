@@ -9,8 +9,8 @@ use crate::disk::{DiskAction, DiskError, ReadAt, Storage};
 use crate::format::zeros::are_zeros;
 use crate::plan::hex;
 
-const WINDOW: usize = 256 << 10;
-const BLOCK: usize = 4096;
+const CHUNK_BYTES: usize = 256 << 10;
+const BLOCK_BYTES: usize = 4096;
 
 /// Returns the SHA-256 in lower-case hex of the range `from..until`, clipped to the end of the file.
 pub(in crate::engine) fn hash_range(
@@ -21,10 +21,10 @@ pub(in crate::engine) fn hash_range(
 ) -> Result<String, DiskError> {
     let file = storage.open(path)?;
     let mut hash = Context::new(&SHA256);
-    let mut buffer = vec![0; WINDOW];
+    let mut buffer = vec![0; CHUNK_BYTES];
     let mut position = from;
     while position < until {
-        let read = read(&*file, path, &mut buffer, position, until)?;
+        let read = read_chunk(&*file, path, &mut buffer, position, until)?;
         if read.is_empty() {
             break;
         }
@@ -43,7 +43,7 @@ pub(in crate::engine) fn is_zeros(
 ) -> Result<bool, DiskError> {
     let file = storage.open(path)?;
     // A small buffer is enough, because the first block of real data usually ends the search.
-    let mut buffer = vec![0; BLOCK];
+    let mut buffer = vec![0; BLOCK_BYTES];
     let mut position = from;
     loop {
         let next =
@@ -51,7 +51,7 @@ pub(in crate::engine) fn is_zeros(
         let Some(next) = next.filter(|next| *next < until) else {
             return Ok(true);
         };
-        let read = read(&*file, path, &mut buffer, next, until)?;
+        let read = read_chunk(&*file, path, &mut buffer, next, until)?;
         if !are_zeros(read) {
             return Ok(false);
         }
@@ -64,7 +64,7 @@ pub(in crate::engine) fn is_zeros(
 
 /// Returns the size of the hole at the end of a file of `len` bytes. It is 0 for a file of one block, and on file
 /// systems that do not report holes.
-pub(in crate::engine) fn hole_at_end(storage: &dyn Storage, path: &Path, len: u64) -> Result<u64, DiskError> {
+pub(in crate::engine) fn trailing_hole_bytes(storage: &dyn Storage, path: &Path, len: u64) -> Result<u64, DiskError> {
     let data = data_ranges(storage, path, 0, len)?;
     Ok(len - data.last().map_or(0, |range| range.end))
 }
@@ -76,7 +76,7 @@ pub(in crate::engine) fn data_ranges(
     from: u64,
     until: u64,
 ) -> Result<Vec<Range<u64>>, DiskError> {
-    if until.saturating_sub(from) <= BLOCK as u64 {
+    if until.saturating_sub(from) <= BLOCK_BYTES as u64 {
         return Ok(std::iter::once(from..until).collect());
     }
     let file = storage.open(path)?;
@@ -94,7 +94,7 @@ pub(in crate::engine) fn data_ranges(
 }
 
 /// Checks whether two files both have `len` equal bytes, each from its own start position.
-pub(in crate::engine) fn same_bytes(
+pub(in crate::engine) fn have_same_bytes(
     storage: &dyn Storage,
     a: &Path,
     from_a: u64,
@@ -104,22 +104,22 @@ pub(in crate::engine) fn same_bytes(
 ) -> Result<bool, DiskError> {
     let file_a = storage.open(a)?;
     let file_b = storage.open(b)?;
-    let mut buffer_a = vec![0; WINDOW];
-    let mut buffer_b = vec![0; WINDOW];
+    let mut buffer_a = vec![0; CHUNK_BYTES];
+    let mut buffer_b = vec![0; CHUNK_BYTES];
     let mut done = 0;
     while done < len {
-        let ours = read(&*file_a, a, &mut buffer_a, from_a + done, from_a + len)?;
-        let theirs = read(&*file_b, b, &mut buffer_b, from_b + done, from_b + len)?;
-        if ours != theirs || ours.is_empty() {
+        let chunk_a = read_chunk(&*file_a, a, &mut buffer_a, from_a + done, from_a + len)?;
+        let chunk_b = read_chunk(&*file_b, b, &mut buffer_b, from_b + done, from_b + len)?;
+        if chunk_a != chunk_b || chunk_a.is_empty() {
             return Ok(false);
         }
-        done += ours.len() as u64;
+        done += chunk_a.len() as u64;
     }
     Ok(true)
 }
 
 /// Reads from `position` into `buffer`, but not past `until`.
-fn read<'a>(
+fn read_chunk<'a>(
     file: &dyn ReadAt,
     path: &Path,
     buffer: &'a mut [u8],
@@ -153,7 +153,7 @@ mod tests {
         assert!(zeros(5000, 20 << 20));
         assert!(!zeros(4999, 20 << 20));
         assert!(zeros(2 << 20, 3 << 20));
-        let same = |from_a, len| same_bytes(&RealStorage, &a, from_a, &b, 0, len).unwrap();
+        let same = |from_a, len| have_same_bytes(&RealStorage, &a, from_a, &b, 0, len).unwrap();
         assert!(same(100, 999_900));
         assert!(!same(101, 999_000));
         assert!(!same(100, 999_901), "one of them ends before");

@@ -9,26 +9,23 @@ use std::path::Path;
 use crate::disk::{DiskError, FileStat, ListedEntry, Ownership, Storage};
 use crate::plan::{FileOwner, FileStamp, hex};
 
-pub(in crate::engine) fn stamp(name: impl Into<String>, stat: &FileStat) -> FileStamp {
+pub(in crate::engine) fn file_stamp(name: impl Into<String>, stat: &FileStat) -> FileStamp {
     FileStamp { name: name.into(), inode: stat.inode, len: stat.len, mtime_ns: stat.mtime_ns }
 }
 
-/// Returns the stamps of a listing, in its order.
 pub(crate) fn stamps_of(listed: &[ListedEntry]) -> Vec<FileStamp> {
-    let stamp = |entry: &ListedEntry| stamp(&entry.name, &entry.stat);
-    listed.iter().map(stamp).collect()
+    listed.iter().map(|entry| file_stamp(&entry.name, &entry.stat)).collect()
 }
 
 /// Lists a partition directory. A missing directory counts as empty.
-pub(in crate::engine) fn list_log(storage: &dyn Storage, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
+pub(in crate::engine) fn list_partition_dir(storage: &dyn Storage, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
     match storage.list(dir) {
         Err(error) if error.is_not_found() => Ok(Vec::new()),
         listed => listed,
     }
 }
 
-/// Returns the form that plans and journals store.
-pub(in crate::engine) fn file_owner(owner: &Ownership) -> FileOwner {
+pub(in crate::engine) fn encode_owner(owner: &Ownership) -> FileOwner {
     FileOwner {
         uid: owner.uid,
         gid: owner.gid,
@@ -38,7 +35,7 @@ pub(in crate::engine) fn file_owner(owner: &Ownership) -> FileOwner {
 }
 
 /// Decodes the stored form. Attributes that do not decode are skipped.
-pub(in crate::engine) fn ownership(owner: &FileOwner) -> Ownership {
+pub(in crate::engine) fn decode_owner(owner: &FileOwner) -> Ownership {
     let attribute = |(name, value): &(String, String)| {
         let name = CString::new(unhex(name)?).ok()?;
         Some((name, unhex(value)?))
@@ -67,7 +64,7 @@ mod tests {
             mode: 0o640,
             attributes: vec![(c"security.selinux".to_owned(), b"u:r:t\0".to_vec())],
         };
-        assert_eq!(ownership(&file_owner(&owner)), owner);
+        assert_eq!(decode_owner(&encode_owner(&owner)), owner);
         assert_eq!((unhex("0"), unhex("zz"), unhex("é")), (None, None, None));
     }
 }

@@ -11,13 +11,14 @@ use super::dir_facts::read_whole;
 use crate::disk::{DiskAction, DiskError, DiskView, PAGE_BYTES, ReadAt, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::plan::FileStamp;
-use crate::plan::evacuation::{GapMap, MAP_SUFFIX, unsalvaged};
+use crate::plan::evacuation::{GapMap, MAP_SUFFIX, unsalvaged_segments};
 
 const PAGE: usize = 4096;
-/// The most failed reads that a look at known bad sectors may cost. Each can take seconds.
+/// The most reads that a retry of known bad sectors may make. Each failed one can take seconds.
 const MAX_ATTEMPTS: usize = 64;
-/// A salvage gives up on a segment with more bad sectors, so only the end of a larger gap is shown as unreadable.
-const MAX_SHOWN_BYTES: u64 = 8 << 20;
+/// A salvage (the repair of damaged batches) gives up on a segment with too many bad sectors. So if the gaps of a copy
+/// have more bytes than this, only the last page of each fails to read.
+const MAX_FAILING_BYTES: u64 = 8 << 20;
 
 /// Reads the map of the copy at `path`, which has `len` bytes. The map is empty if the copy has none.
 pub(in crate::engine) fn read_gap_map(storage: &dyn Storage, path: &Path, len: u64) -> Result<GapMap, DiskError> {
@@ -31,18 +32,17 @@ pub(in crate::engine) fn read_gap_map(storage: &dyn Storage, path: &Path, len: u
     }
 }
 
-/// Returns the start of each page of `range`.
-pub(in crate::engine) fn pages(range: &Range<u64>) -> impl Iterator<Item = u64> + use<> {
+pub(in crate::engine) fn page_starts(range: &Range<u64>) -> impl Iterator<Item = u64> + use<> {
     range.clone().step_by(PAGE)
 }
 
 /// Checks whether the file at `path` can now be read in one of the gaps of `map`.
-pub(in crate::engine) fn reads_again(storage: &dyn Storage, path: &Path, map: &GapMap) -> bool {
+pub(in crate::engine) fn is_any_gap_readable(storage: &dyn Storage, path: &Path, map: &GapMap) -> bool {
     let Ok(file) = storage.open(path) else {
         return false;
     };
     let starts = map.gaps().iter().map(|gap| gap.range.start);
-    let rest = map.gaps().iter().flat_map(|gap| pages(&gap.range).skip(1));
+    let rest = map.gaps().iter().flat_map(|gap| page_starts(&gap.range).skip(1));
     let mut attempts = starts.chain(rest).take(MAX_ATTEMPTS);
     attempts.any(|position| file.read_at(&mut [0], position).is_ok())
 }
@@ -51,7 +51,7 @@ pub(in crate::engine) fn reads_again(storage: &dyn Storage, path: &Path, map: &G
 pub(crate) fn read_around_bad_sectors(storage: &dyn Storage, path: &Path, len: u64) -> Vec<u8> {
     let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
     if let Ok(file) = storage.open(path) {
-        for (page, position) in bytes.chunks_mut(PAGE).zip(pages(&(0..len))) {
+        for (page, position) in bytes.chunks_mut(PAGE).zip(page_starts(&(0..len))) {
             if file.fill(page, position).is_err() {
                 page.fill(0);
             }
@@ -61,7 +61,7 @@ pub(crate) fn read_around_bad_sectors(storage: &dyn Storage, path: &Path, len: u
 }
 
 /// Reads a file to its end without its holes, and fails at its first bad sector.
-pub(in crate::engine) fn read_through(storage: &dyn Storage, path: &Path) -> Result<(), DiskError> {
+pub(in crate::engine) fn check_all_readable(storage: &dyn Storage, path: &Path) -> Result<(), DiskError> {
     let file = storage.open(path)?;
     let mut buffer = vec![0; 16 * PAGE];
     let mut position = 0;
@@ -78,29 +78,29 @@ pub(in crate::engine) fn read_through(storage: &dyn Storage, path: &Path) -> Res
 }
 
 /// Read-only storage in which copies fail where their sources did, so that a salvage does not take the zeros for data.
-pub(in crate::engine) struct WithGaps<'a> {
+pub(in crate::engine) struct StorageWithGaps<'a> {
     inner: &'a dyn Storage,
     files: Vec<(PathBuf, Vec<Range<u64>>)>,
 }
 
-impl<'a> WithGaps<'a> {
+impl<'a> StorageWithGaps<'a> {
     /// Returns the storage for the partition `dir` with these `files`; `None` if no copy there waits for its salvage.
-    pub(in crate::engine) fn of(
+    pub(in crate::engine) fn for_partition(
         inner: &'a dyn Storage,
         dir: &Path,
         files: &[FileStamp],
     ) -> Result<Option<Self>, DiskError> {
-        let mut all = Vec::new();
-        for file in unsalvaged(files) {
+        let mut copies = Vec::new();
+        for file in unsalvaged_segments(files) {
             let path = dir.join(&file.name);
             let map = read_gap_map(inner, &path, file.len)?;
-            let shown = |range: &Range<u64>| match map.bytes() {
-                0..=MAX_SHOWN_BYTES => range.clone(),
+            let failing_part = |range: &Range<u64>| match map.bytes() {
+                0..=MAX_FAILING_BYTES => range.clone(),
                 _ => range.start.max((range.end - 1) / PAGE_BYTES * PAGE_BYTES)..range.end,
             };
-            all.push((path, map.gaps().iter().map(|gap| shown(&gap.range)).collect()));
+            copies.push((path, map.gaps().iter().map(|gap| failing_part(&gap.range)).collect()));
         }
-        Ok((!all.is_empty()).then_some(Self { inner, files: all }))
+        Ok((!copies.is_empty()).then_some(Self { inner, files: copies }))
     }
 }
 
@@ -118,7 +118,7 @@ impl ReadAt for FileWithGaps {
             None => usize::MAX,
         };
         let len = readable.min(buffer.len());
-        (self.file).read_at(buffer.get_mut(..len).unwrap_or_default(), position)
+        self.file.read_at(buffer.get_mut(..len).unwrap_or_default(), position)
     }
 
     fn file_len(&self) -> io::Result<u64> {
@@ -126,14 +126,14 @@ impl ReadAt for FileWithGaps {
     }
 }
 
-impl DiskView for WithGaps<'_> {
+impl DiskView for StorageWithGaps<'_> {
     fn base(&self) -> &dyn Storage {
         self.inner
     }
 
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         let file = self.inner.open(path)?;
-        Ok(match self.files.iter().find(|(known_path, _)| known_path == path) {
+        Ok(match self.files.iter().find(|(copy, _)| copy == path) {
             Some((_, gaps)) => Box::new(FileWithGaps { file, gaps: gaps.clone() }),
             None => file,
         })

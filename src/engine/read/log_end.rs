@@ -20,7 +20,7 @@ pub(super) struct SegmentTail<'a> {
     pub(super) base_offset: Offset,
     pub(super) len: u64,
     /// The position of a batch. `None` stands for that of the last index entry.
-    pub(super) start: Option<u64>,
+    pub(super) start_position: Option<u64>,
 }
 
 /// What the valid batches at the end of a segment show.
@@ -33,7 +33,7 @@ pub(in crate::engine) struct SegmentEnd {
     /// The highest producer id in the batches that were read, or -1.
     pub(super) highest_producer_id: i64,
     /// The position after the last valid batch.
-    pub(super) position: u64,
+    pub(super) valid_len: u64,
 }
 
 impl SegmentEnd {
@@ -44,7 +44,7 @@ impl SegmentEnd {
 }
 
 /// Finds the end of the log whose last segment is the file at `path`.
-pub(in crate::engine) fn log_end(
+pub(in crate::engine) fn read_segment_end(
     storage: &dyn Storage,
     path: &Path,
     base_offset: Offset,
@@ -52,11 +52,11 @@ pub(in crate::engine) fn log_end(
     buffer: &mut WindowBuffer,
 ) -> Result<SegmentEnd, DiskError> {
     let len = storage.stat(path)?.len;
-    SegmentTail { path, base_offset, len, start: None }.read(storage, options, buffer)
+    SegmentTail { path, base_offset, len, start_position: None }.find_end(storage, options, buffer)
 }
 
 /// Returns the offsets from the first segment of the partition dir `dir` to its log end.
-pub(crate) fn offsets_of_dir(
+pub(crate) fn read_offset_range(
     storage: &dyn Storage,
     dir: &Path,
     options: ReadOptions<'_>,
@@ -65,28 +65,34 @@ pub(crate) fn offsets_of_dir(
     let listed = storage.list(dir)?;
     let files = listed.iter().filter(|entry| entry.stat.kind == DiskEntryKind::File && entry.is_utf8);
     let segments =
-        files.filter_map(|file| Some((PartitionFile::parse(&file.name).offset_if(FileKind::Log)?, &*file.name)));
+        files.filter_map(|file| Some((PartitionFile::parse(&file.name).offset_of_kind(FileKind::Log)?, &*file.name)));
     let segments: BTreeMap<Offset, &str> = segments.collect();
     let (Some(first), Some((last, name))) = (segments.keys().next(), segments.last_key_value()) else {
         return Ok(Offset::ZERO..Offset::ZERO);
     };
-    Ok(*first..log_end(storage, &dir.join(name), *last, options, buffer)?.next_offset)
+    Ok(*first..read_segment_end(storage, &dir.join(name), *last, options, buffer)?.next_offset)
+}
+
+/// Returns the last position before `end` that the offset index of the segment `log` has; `None` if it is unreadable.
+pub(super) fn last_indexed_position(storage: &dyn Storage, log: &Path, end: u64) -> Option<u64> {
+    let index = storage.open(&log.with_extension("index")).ok()?;
+    Some(last_position_before(index.as_ref(), index.opened_len().ok()?, end).ok()?.0)
 }
 
 impl SegmentTail<'_> {
     /// Reads up to the first batch that is not valid.
-    pub(super) fn read(
+    pub(super) fn find_end(
         self,
         storage: &dyn Storage,
         options: ReadOptions<'_>,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentEnd, DiskError> {
-        self.visit(storage, options, buffer, &mut |_, _| ())
+        self.visit_batches(storage, options, buffer, &mut |_, _| ())
     }
 
     /// Reads up to the first batch that is not valid, and passes each valid batch of magic 2 with its bytes to `visit`.
     /// If no valid batch is at the last index entry, it starts from an earlier one.
-    pub(super) fn visit(
+    pub(super) fn visit_batches(
         self,
         storage: &dyn Storage,
         options: ReadOptions<'_>,
@@ -94,31 +100,29 @@ impl SegmentTail<'_> {
         visit: &mut impl FnMut(&BatchHeader, &[u8]),
     ) -> Result<SegmentEnd, DiskError> {
         // A missing or corrupt index only makes the search slower.
-        let starts = self.start.map(|start| vec![Position(start)]).or_else(|| self.indexed_starts(storage));
-        let starts = starts.unwrap_or_default();
-        let (last_start, nearer) = starts.split_last().unwrap_or((&Position(0), &[]));
+        let starts = match self.start_position {
+            Some(start) => vec![Position(start)],
+            None => self.indexed_starts(storage).unwrap_or_default(),
+        };
+        let (fallback, preferred) = starts.split_last().unwrap_or((&Position(0), &[]));
         let mut bytes = SegmentBytes::new(storage.open(self.path)?, self.path, self.len, buffer, options);
-        for start in nearer {
+        for start in preferred {
             let end = self.walk(&mut bytes, start.0, visit)?;
-            if end.position > start.0 {
+            if end.valid_len > start.0 {
                 return Ok(end);
             }
             bytes.rewind();
         }
-        self.walk(&mut bytes, last_start.0, visit)
+        self.walk(&mut bytes, fallback.0, visit)
     }
 
+    /// Returns the positions to try as the start, the one nearest to the end first.
     fn indexed_starts(self, storage: &dyn Storage) -> Option<Vec<Position>> {
         let index = storage.open(&self.path.with_extension("index")).ok()?;
         tail_starts(index.as_ref(), index.opened_len().ok()?, self.len).ok()
     }
 
-    pub(super) fn last_indexed_position(self, storage: &dyn Storage) -> Option<u64> {
-        let index = storage.open(&self.path.with_extension("index")).ok()?;
-        let position = last_position_before(index.as_ref(), index.opened_len().ok()?, self.len).ok()?;
-        Some(position.0)
-    }
-
+    /// Reads the valid batches from the position `start` on.
     fn walk(
         self,
         bytes: &mut SegmentBytes<'_>,
@@ -126,28 +130,30 @@ impl SegmentTail<'_> {
         visit: &mut impl FnMut(&BatchHeader, &[u8]),
     ) -> Result<SegmentEnd, DiskError> {
         let mut end =
-            SegmentEnd { next_offset: self.base_offset, last_header: None, highest_producer_id: -1, position: start };
+            SegmentEnd { next_offset: self.base_offset, last_header: None, highest_producer_id: -1, valid_len: start };
         let mut window: &[u8] = &[];
         loop {
-            let remaining = self.len.saturating_sub(end.position);
+            let remaining = self.len.saturating_sub(end.valid_len);
             match next_batch(window, remaining) {
-                NextBatch::Needs(count) => {
-                    window = bytes.window(end.position, count)?;
+                NextBatch::NeedsBytes(count) => {
+                    window = bytes.window(end.valid_len, count)?;
                     let has_shrunk = window.len() < count;
                     if has_shrunk {
                         return Ok(end);
                     }
                 }
+                // A first batch that lies below the base offset cannot belong to this segment.
                 NextBatch::Valid { size, next_offset, header }
-                    if end.position > start || next_offset > self.base_offset =>
+                    if end.valid_len > start || next_offset > self.base_offset =>
                 {
                     if let Some(header) = &header {
                         visit(header, window.get(..size).unwrap_or_default());
                     }
                     let producer_id = header.map_or(-1, |header| header.producer_id.0);
                     end.highest_producer_id = end.highest_producer_id.max(producer_id);
-                    (end.next_offset, end.last_header) = (next_offset, header);
-                    end.position += size as u64;
+                    end.next_offset = next_offset;
+                    end.last_header = header;
+                    end.valid_len += size as u64;
                     window = window.get(size..).unwrap_or_default();
                 }
                 NextBatch::Valid { .. } | NextBatch::Invalid => return Ok(end),
@@ -164,7 +170,7 @@ enum NextBatch {
         header: Option<BatchHeader>,
     },
     /// This many bytes are needed to decide. The file has them.
-    Needs(usize),
+    NeedsBytes(usize),
     Invalid,
 }
 
@@ -172,7 +178,7 @@ enum NextBatch {
 fn next_batch(bytes: &[u8], remaining: u64) -> NextBatch {
     let header_len = usize::try_from(remaining).map_or(HEADER_LEN, |remaining| remaining.min(HEADER_LEN));
     if bytes.len() < header_len {
-        return NextBatch::Needs(header_len);
+        return NextBatch::NeedsBytes(header_len);
     }
     let Ok(framed) = frame(bytes, remaining) else {
         return NextBatch::Invalid;
@@ -184,9 +190,10 @@ fn next_batch(bytes: &[u8], remaining: u64) -> NextBatch {
     let Some(header) = BatchHeader::decode(bytes) else {
         return NextBatch::Invalid;
     };
+    // A larger batch is not read into memory, so its checksum stays unchecked.
     if size <= limits::WHOLE_BATCH.len() {
         match bytes.get(..size) {
-            None => return NextBatch::Needs(size),
+            None => return NextBatch::NeedsBytes(size),
             Some(batch) if !crc_matches(batch) => return NextBatch::Invalid,
             Some(_) => {}
         }
@@ -224,7 +231,7 @@ mod tests {
         let pace = ReadRateLimiter::unlimited();
         let counter = AtomicU64::new(0);
         let options = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
-        let end = log_end(&RealStorage, &path, Offset(100), options, &mut WindowBuffer::default()).unwrap();
+        let end = read_segment_end(&RealStorage, &path, Offset(100), options, &mut WindowBuffer::default()).unwrap();
         (end.next_offset.0, counter.into_inner())
     }
 

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::dir_facts::read_whole;
-use super::startup_facts::small;
+use super::startup_facts::read_small_file;
 use crate::disk::{DiskAction, DiskEntryKind, DiskError, ReadAt, RealStorage, Storage};
 use crate::format::file_name::QUORUM_STATE;
 use crate::format::quorum_state::QuorumState;
-use crate::metadata::inspection::{BOOTSTRAP_FILE, LogInspection, ReadableRecords, inspect};
-use crate::metadata::{Bootstrap, FoldedDir, FollowedDir, MetadataImage, fold_dir};
+use crate::metadata::inspection::{BOOTSTRAP_FILE, LogInspection, ReadableRecords, inspect_metadata_log};
+use crate::metadata::{BootstrapFile, FoldedMetadata, IncrementalFold, MetadataImage, fold_metadata_dir};
 use crate::plan::preflight::SmallFile;
 use crate::terms::{FileError, Offset, limits};
 
@@ -26,27 +26,27 @@ pub fn read_metadata_dir(
     storage: &dyn Storage,
     dir: &Path,
     high_watermark: Option<Offset>,
-) -> Result<Option<FoldedDir>, DiskError> {
-    with_files(storage, dir, |files| {
+) -> Result<Option<FoldedMetadata>, DiskError> {
+    read_listed_files(storage, dir, |files| {
         let names: Vec<_> = files.iter().map(|(name, _)| name.clone()).collect();
-        fold_dir(&names, high_watermark, reader(storage, dir))
+        fold_metadata_dir(&names, high_watermark, range_reader(storage, dir))
     })
 }
 
-/// Replays the records appended to `dir` since the last call; see [`FollowedDir::advance`].
+/// Replays the records appended to `dir` since the last call; see [`IncrementalFold::advance`].
 /// Retry after an error, if the node may have deleted a file in the meantime.
 pub(crate) fn follow_metadata_dir<'a>(
     storage: &dyn Storage,
     dir: &Path,
-    followed: &'a mut FollowedDir,
+    followed: &'a mut IncrementalFold,
 ) -> Result<Option<&'a MetadataImage>, DiskError> {
-    let names: Vec<_> = files(storage, dir)?.into_iter().map(|(name, _)| name).collect();
-    followed.advance(&names, reader(storage, dir))
+    let names: Vec<_> = list_files(storage, dir)?.into_iter().map(|(name, _)| name).collect();
+    followed.advance(&names, range_reader(storage, dir))
 }
 
 /// The result of inspecting one `__cluster_metadata-0`.
 #[derive(Debug, Clone)]
-pub(crate) struct InspectedDir {
+pub(crate) struct InspectedMetadataDir {
     pub(crate) path: PathBuf,
     /// What was found, or why the directory could not be read.
     pub(crate) result: Result<Arc<LogInspection>, FileError>,
@@ -59,22 +59,22 @@ pub(crate) struct InspectedDir {
 pub(crate) fn inspect_metadata_dir(
     storage: &dyn Storage,
     dir: &Path,
-) -> (InspectedDir, Result<Option<FoldedDir>, DiskError>) {
-    let inspected = with_files(storage, dir, |files| inspect(files, reader(storage, dir)));
+) -> (InspectedMetadataDir, Result<Option<FoldedMetadata>, DiskError>) {
+    let inspected = read_listed_files(storage, dir, |files| inspect_metadata_log(files, range_reader(storage, dir)));
     let (result, folded) = match inspected {
         Ok((inspection, folded)) => (Ok(Arc::new(inspection)), folded),
-        Err(error) => (Err(error.file_error()), None),
+        Err(error) => (Err(error.to_file_error()), None),
     };
     let folded = match folded {
         Some(folded) => Ok(Some(folded)),
         None => read_metadata_dir(storage, dir, None),
     };
-    (InspectedDir { path: dir.to_owned(), result }, folded)
+    (InspectedMetadataDir { path: dir.to_owned(), result }, folded)
 }
 
 /// Reads every record of `dir` that is still valid. A missing directory has none.
 pub(crate) fn read_valid_records(storage: &dyn Storage, dir: &Path) -> Result<ReadableRecords, DiskError> {
-    match with_files(storage, dir, |files| ReadableRecords::read(files, reader(storage, dir))) {
+    match read_listed_files(storage, dir, |files| ReadableRecords::read(files, range_reader(storage, dir))) {
         Err(error) if error.is_not_found() && error.path == dir => Ok(ReadableRecords::default()),
         result => result,
     }
@@ -82,7 +82,7 @@ pub(crate) fn read_valid_records(storage: &dyn Storage, dir: &Path) -> Result<Re
 
 /// Returns the names and the bytes of the files that a node needs from the log in `dir`: the newest snapshot, and the
 /// segments that it does not cover.
-pub(crate) fn read_current_files(
+pub(crate) fn read_needed_files(
     storage: &dyn Storage,
     dir: &Path,
     log: &LogInspection,
@@ -95,39 +95,37 @@ pub(crate) fn read_current_files(
         .collect()
 }
 
-/// Reads `bootstrap.checkpoint` of the log dir `dir`.
-pub(crate) fn read_bootstrap_file(storage: &dyn Storage, dir: &Path) -> SmallFile {
-    let limit = limits::BOOTSTRAP_CHECKPOINT.bytes();
-    small(storage, &dir.join(BOOTSTRAP_FILE), limit)
+pub(crate) fn read_bootstrap_file(storage: &dyn Storage, log_dir: &Path) -> SmallFile {
+    read_small_file(storage, &log_dir.join(BOOTSTRAP_FILE), limits::BOOTSTRAP_CHECKPOINT.bytes())
 }
 
 /// Reads the listed files. If a running node deletes one meanwhile, it starts over with a listing from the real disk.
-fn with_files<T>(
+fn read_listed_files<T>(
     storage: &dyn Storage,
     dir: &Path,
     read: impl Fn(&[(String, u64)]) -> Result<T, DiskError>,
 ) -> Result<T, DiskError> {
     /// A node deletes a snapshot and its segments one after the other.
     const MAX_RETRIES: usize = 4;
-    let mut result = read(&files(storage, dir)?);
+    let mut result = read(&list_files(storage, dir)?);
     for _ in 0..MAX_RETRIES {
         if !result.as_ref().is_err_and(DiskError::is_not_found) {
             break;
         }
-        result = read(&files(&RealStorage, dir)?);
+        result = read(&list_files(&RealStorage, dir)?);
     }
     result
 }
 
 /// Returns the name and the size of each regular file in `dir`.
-fn files(storage: &dyn Storage, dir: &Path) -> Result<Vec<(String, u64)>, DiskError> {
+fn list_files(storage: &dyn Storage, dir: &Path) -> Result<Vec<(String, u64)>, DiskError> {
     let listed = storage.list(dir)?.into_iter();
     let files = listed.filter(|entry| entry.is_utf8 && entry.stat.kind == DiskEntryKind::File);
     Ok(files.map(|entry| (entry.name, entry.stat.len)).collect())
 }
 
 /// Returns a function that reads ranges of the files in `dir`. It keeps the latest file open.
-fn reader(storage: &dyn Storage, dir: &Path) -> impl FnMut(&str, u64, usize) -> Result<Vec<u8>, DiskError> {
+fn range_reader(storage: &dyn Storage, dir: &Path) -> impl FnMut(&str, u64, usize) -> Result<Vec<u8>, DiskError> {
     let mut open: Option<(String, Box<dyn ReadAt>)> = None;
     move |name, position, count| {
         let path = dir.join(name);
@@ -158,7 +156,7 @@ pub struct NodeFiles {
     /// The quorum state, or the reason why it cannot be read; `None` if the file does not exist.
     pub quorum: Option<Result<QuorumState, String>>,
     /// The metadata that the node was formatted with; `None` if no such file can be read.
-    pub bootstrap: Option<Bootstrap>,
+    pub bootstrap: Option<BootstrapFile>,
 }
 
 /// Reads the `quorum-state` in the `__cluster_metadata-0` directory `metadata`. Returns `None` if there is none.
@@ -174,13 +172,13 @@ pub(crate) fn read_quorum_state(storage: &dyn Storage, metadata: &Path) -> Optio
 /// `bootstrap.checkpoint`.
 pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathBuf]) -> NodeFiles {
     let quorum = read_quorum_state(storage, metadata);
-    let own = metadata.parent().map(Path::to_owned);
-    let dirs = own.iter().chain(log_dirs);
-    let of_dirs = dirs.map(|dir| (dir.join(BOOTSTRAP_FILE), BOOTSTRAP_FILE));
-    let mut files = of_dirs.chain([(metadata.join(FIRST_SNAPSHOT), FIRST_SNAPSHOT)]);
+    let parent_dir = metadata.parent().map(Path::to_owned);
+    let dirs = parent_dir.iter().chain(log_dirs);
+    let in_log_dirs = dirs.map(|dir| (dir.join(BOOTSTRAP_FILE), BOOTSTRAP_FILE));
+    let mut files = in_log_dirs.chain([(metadata.join(FIRST_SNAPSHOT), FIRST_SNAPSHOT)]);
     let bootstrap = files.find_map(|(path, name)| {
         let bytes = read_whole(storage, &path, limits::SMALL_FILE.bytes()).ok()?;
-        Some(Bootstrap::parse(name, &bytes))
+        Some(BootstrapFile::parse(name, &bytes))
     });
     NodeFiles { quorum, bootstrap }
 }
@@ -195,11 +193,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join("00000000000000000000.log");
         std::fs::write(&log, case_batch(0, 1)).unwrap();
-        let listed = crate::disk::CachedStorage::remembering();
-        assert_eq!(files(&listed, dir.path()).unwrap().len(), 1);
+        let listed = crate::disk::CachedStorage::with_cache();
+        assert_eq!(list_files(&listed, dir.path()).unwrap().len(), 1);
         std::fs::remove_file(&log).unwrap();
         for dir in [dir.path(), &dir.path().join("missing")] {
-            assert_eq!(read_valid_records(&listed, dir).unwrap().applied, 0);
+            assert_eq!(read_valid_records(&listed, dir).unwrap().applied_count, 0);
         }
     }
 
@@ -212,10 +210,10 @@ mod tests {
         std::fs::write(&log, case_batch(0, 1)).unwrap();
         let folded = fold().unwrap();
         assert_eq!(folded.image.next_offset, Offset(10));
-        assert_eq!(folded.findings.len(), 10);
-        assert_eq!(folded.given_up, []);
+        assert_eq!(folded.anomalies.len(), 10);
+        assert_eq!(folded.damaged_files, []);
         std::fs::write(&log, [0; 100]).unwrap();
-        assert_eq!(fold().unwrap().given_up.len(), 1);
+        assert_eq!(fold().unwrap().damaged_files.len(), 1);
         let missing = dir.path().join("missing");
         assert!(read_metadata_dir(&RealStorage, &missing, None).is_err());
     }

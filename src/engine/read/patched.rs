@@ -16,16 +16,15 @@ use crate::plan::salvage::RewritePart;
 /// Returns the bytes of a content, wherever they are stored.
 pub(in crate::engine) type ContentLookup = Arc<dyn Fn(&StepContent) -> io::Result<Arc<[u8]>> + Send + Sync>;
 
-/// A view of `inner` in which the files in `files` read differently.
+/// A view of `inner` in which the files in `parts_by_file` read differently.
 pub(in crate::engine) struct PatchedStorage<'a> {
     pub(in crate::engine) inner: &'a dyn Storage,
-    pub(in crate::engine) files: HashMap<PathBuf, Vec<RewritePart>>,
+    pub(in crate::engine) parts_by_file: HashMap<PathBuf, Vec<RewritePart>>,
     /// `None` if no file has new bytes.
-    pub(in crate::engine) contents: Option<ContentLookup>,
+    pub(in crate::engine) content_lookup: Option<ContentLookup>,
 }
 
-/// Returns each part with its position in the new file.
-pub(in crate::engine) fn positioned(parts: &[RewritePart]) -> impl Iterator<Item = (u64, &RewritePart)> {
+pub(in crate::engine) fn parts_with_positions(parts: &[RewritePart]) -> impl Iterator<Item = (u64, &RewritePart)> {
     parts.iter().scan(0, |end, part| {
         let start = *end;
         *end += part.size();
@@ -37,12 +36,12 @@ struct PatchedFile {
     old: Option<Box<dyn ReadAt>>,
     parts: Vec<(u64, RewritePart)>,
     contents: Option<ContentLookup>,
-    /// The new part that was read last, with its position.
+    /// The new part that was read last, with its position. It spares a lookup for each read within that part.
     loaded: Mutex<Option<(u64, Arc<[u8]>)>>,
 }
 
 impl PatchedFile {
-    fn bytes(&self, start: u64, content: &StepContent) -> io::Result<Arc<[u8]>> {
+    fn load_new_part(&self, start: u64, content: &StepContent) -> io::Result<Arc<[u8]>> {
         let mut loaded = lock(&self.loaded);
         if let Some((_, bytes)) = loaded.as_ref().filter(|(at, _)| *at == start) {
             return Ok(Arc::clone(bytes));
@@ -70,7 +69,7 @@ impl ReadAt for PatchedFile {
             }
             RewritePart::Zeros { .. } => buffer.fill(0),
             RewritePart::New(content) => {
-                let bytes = self.bytes(*start, content)?;
+                let bytes = self.load_new_part(*start, content)?;
                 let rest = usize::try_from(skip).ok().and_then(|skip| bytes.get(skip..skip + len));
                 buffer.copy_from_slice(rest.ok_or(io::ErrorKind::UnexpectedEof)?);
             }
@@ -89,14 +88,14 @@ impl DiskView for PatchedStorage<'_> {
     }
 
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
-        let Some(parts) = self.files.get(path) else {
+        let Some(parts) = self.parts_by_file.get(path) else {
             return self.inner.open(path);
         };
-        let keeps = parts.iter().any(|part| matches!(part, RewritePart::Kept { .. }));
+        let needs_old_file = parts.iter().any(|part| matches!(part, RewritePart::Kept { .. }));
         Ok(Box::new(PatchedFile {
-            old: keeps.then(|| self.inner.open(path)).transpose()?,
-            parts: positioned(parts).map(|(at, part)| (at, part.clone())).collect(),
-            contents: self.contents.clone(),
+            old: needs_old_file.then(|| self.inner.open(path)).transpose()?,
+            parts: parts_with_positions(parts).map(|(at, part)| (at, part.clone())).collect(),
+            contents: self.content_lookup.clone(),
             loaded: Mutex::new(None),
         }))
     }

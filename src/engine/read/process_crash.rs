@@ -2,7 +2,8 @@
 //!
 //! The kernel keeps every byte of a killed process. Bytes are lost only with the page cache, or by a failed write. So
 //! the broker must have run on the current mount, that mount must have written the bytes without an error, and nothing
-//! else may have changed the files. [`crate::log::CrashedSegment`] then decides which batches it needs.
+//! else may have changed the files. Such a skip is called a *shortcut*. [`crate::log::CrashedSegment`] then decides
+//! which batches it needs. A *snapshot* is Kafka's producer snapshot, which has the producers' state at an offset.
 
 use std::collections::HashMap;
 use std::fmt::Debug;
@@ -14,6 +15,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use super::dir_facts::read_whole;
+use super::log_end::last_indexed_position;
 use super::segment_file::read_epochs;
 use crate::disk::{FileTimes, MountHistory, ReadAt, Storage, Volume, VolumeSync, is_written_out};
 use crate::engine::lock;
@@ -31,7 +33,7 @@ const MIN_PARTITION_BYTES: u64 = 16 << 20;
 const MIN_SEGMENT_BYTES: u64 = 1 << 20;
 /// A file counts as written on the current mount only this long after the mount began, in case the clock was set.
 const MOUNT_MARGIN: Duration = Duration::from_mins(1);
-/// Kafka writes a segment for longer than this, and its index within this time of a batch.
+/// Two file times that are at most this far apart count as the same moment.
 const WRITE_MARGIN: Duration = Duration::from_secs(1);
 /// A running broker begins to rewrite its high watermark checkpoint every 5 seconds.
 const CHECKPOINT_PERIOD: Duration = Duration::from_secs(6);
@@ -48,7 +50,7 @@ pub(crate) trait CrashWitness: Debug + Send + Sync {
 }
 
 /// Whether each large unflushed segment of a partition may be skipped, by its base offset.
-pub(in crate::engine) type Shortcuts = Vec<(Offset, Result<SkippableSegment, FullReadReason>)>;
+pub(in crate::engine) type SegmentShortcuts = Vec<(Offset, Result<SkippableSegment, FullReadReason>)>;
 
 /// Decides which segments a scan may skip. It examines each log dir and each mount only once.
 pub(in crate::engine) struct CrashProof {
@@ -75,15 +77,15 @@ struct MountProof {
     sync: VolumeSync,
     /// The bytes that follow the snapshots of the skippable segments. This mount must have written them all.
     claimed_bytes: AtomicU64,
-    verdict: OnceLock<Result<(), FullReadReason>>,
+    write_proof: OnceLock<Result<(), FullReadReason>>,
 }
 
 impl MountProof {
     /// Syncs the volume once, and checks that the mount has had no error and has written at least `claimed_bytes`. All
     /// segments must have been judged by then.
     fn prove_writes(&self) -> Result<(), FullReadReason> {
-        *self.verdict.get_or_init(|| {
-            if self.sync.sync().is_err() || self.history.may_have_failed() {
+        *self.write_proof.get_or_init(|| {
+            if self.sync.sync().is_err() || self.history.may_have_failed_writes() {
                 return Err(FullReadReason::DiskError);
             }
             // Unlike the times of the files, this needs no clock.
@@ -95,8 +97,8 @@ impl MountProof {
         })
     }
 
-    fn has_written_at(&self, time: SystemTime) -> bool {
-        time >= self.history.began + MOUNT_MARGIN && time <= self.history.measured_at
+    fn was_mounted_at(&self, time: SystemTime) -> bool {
+        time >= self.history.mounted_since + MOUNT_MARGIN && time <= self.history.measured_at
     }
 }
 
@@ -105,19 +107,20 @@ impl CrashProof {
         Self { witness, runs: Mutex::default(), mounts: Mutex::default() }
     }
 
-    /// Judges the unflushed segments of a partition by the names and the times of its files.
-    pub(in crate::engine) fn shortcuts(&self, storage: &dyn Storage, target: &LogTarget) -> Shortcuts {
-        if target.inputs.is_clean() || target.scan_estimate < MIN_PARTITION_BYTES {
+    /// Decides from the names and the times of a partition's files which of its unflushed segments a scan may skip.
+    pub(in crate::engine) fn find_shortcuts(&self, storage: &dyn Storage, target: &LogTarget) -> SegmentShortcuts {
+        if target.inputs.is_clean() || target.startup_scan_bytes < MIN_PARTITION_BYTES {
             return Vec::new();
         }
         let run = lock(&self.runs).entry(target.log_dir.clone()).or_insert_with_key(|dir| self.last_run(dir)).clone();
         let large = target.scanned_at_startup().filter(|(_, len)| *len >= MIN_SEGMENT_BYTES);
-        let judge = |base: Offset, len: u64| self.judge(storage, target, run.as_ref().map_err(|why| *why)?, base, len);
+        let run = run.as_ref().map_err(|why| *why);
+        let judge = |base, len| run.and_then(|run| self.judge_segment(storage, target, run, base, len));
         large.map(|&(base, len)| (base, judge(base, len))).collect()
     }
 
-    /// Checks that the broker has run on the current mount. Kafka writes the high watermark checkpoint only after
-    /// loading its partitions.
+    /// Checks that the broker has run on the current mount, and dates its end by the high watermark checkpoint. Kafka
+    /// writes that only after loading its partitions. A checkpoint that was modified before its creation is a copy.
     fn last_run(&self, log_dir: &Path) -> Result<BrokerRun, FullReadReason> {
         let mount = self.mount_of(log_dir).ok_or(FullReadReason::Unsupported)?;
         if self.witness.has_disk_errors(log_dir) {
@@ -125,39 +128,38 @@ impl CrashProof {
         }
         let path = log_dir.join(HIGH_WATERMARK_CHECKPOINT);
         let checkpoint = times_of(&path)?;
-        if checkpoint.written < checkpoint.born {
+        if checkpoint.modified < checkpoint.created {
             return Err(FullReadReason::FilesChanged);
         }
-        if !mount.has_written_at(checkpoint.written) {
+        if !mount.was_mounted_at(checkpoint.modified) {
             return Err(FullReadReason::Remounted);
         }
+        // A newer `.tmp` file shows that the broker died while it wrote the next checkpoint.
         let ended_by = match FileTimes::of(&path.with_extension("tmp")) {
-            Ok(unfinished) if unfinished.written >= checkpoint.written => unfinished.written + CHECKPOINT_SYNC,
-            _ => checkpoint.written + CHECKPOINT_PERIOD,
+            Ok(unfinished) if unfinished.modified >= checkpoint.modified => unfinished.modified + CHECKPOINT_SYNC,
+            _ => checkpoint.modified + CHECKPOINT_PERIOD,
         };
-        Ok(BrokerRun { mount, checkpointed_at: checkpoint.written, ended_by })
+        Ok(BrokerRun { mount, checkpointed_at: checkpoint.modified, ended_by })
     }
 
     fn mount_of(&self, log_dir: &Path) -> Option<Arc<MountProof>> {
         let volume = Volume::of(log_dir).ok()?;
         let mut mounts = lock(&self.mounts);
-        if let Some(known) = mounts.get(&volume.device) {
-            return Some(Arc::clone(known));
+        if let Some(mount) = mounts.get(&volume.device) {
+            return Some(Arc::clone(mount));
         }
         let mount = Arc::new(MountProof {
             history: MountHistory::of(&volume)?,
             sync: VolumeSync::open(log_dir, volume.device).ok()?,
             claimed_bytes: AtomicU64::new(0),
-            verdict: OnceLock::new(),
+            write_proof: OnceLock::new(),
         });
         mounts.insert(volume.device, Arc::clone(&mount));
         Some(mount)
     }
 
-    /// Decides from the files' names and times whether a segment may be skipped, or returns why it must be read in
-    /// full. It also adds the bytes after the newest snapshot to those that the current mount must be proved to have
-    /// written.
-    fn judge(
+    /// Decides whether one segment may be skipped, or returns why it must be read in full. It adds to `claimed_bytes`.
+    fn judge_segment(
         &self,
         storage: &dyn Storage,
         target: &LogTarget,
@@ -167,29 +169,38 @@ impl CrashProof {
     ) -> Result<SkippableSegment, FullReadReason> {
         // The checkpoint lacks a partition that the broker has not loaded.
         let high_watermark = target.inputs.high_watermark.ok_or(FullReadReason::Interrupted)?;
-        if target.has_swap() {
+        if target.has_swap_file() {
             return Err(FullReadReason::Interrupted);
         }
         // A kill during a truncation or a recovery leaves this index short, and nothing shows that.
-        if target.has(base_offset, FileKind::TxnIndex) {
+        if target.has_file(base_offset, FileKind::TxnIndex) {
             return Err(FullReadReason::Transactions);
         }
         let path = |kind| target.file_path(base_offset, kind);
         let log = times_of(&path(FileKind::Log))?;
         let index = times_of(&path(FileKind::Index))?;
-        let is_copy = |file: FileTimes| file.written <= file.born + WRITE_MARGIN;
+        // A file that was written in one go right after its creation is a copy, and not the broker's own.
+        let is_copy = |file: FileTimes| file.modified <= file.created + WRITE_MARGIN;
         if is_copy(log) || is_copy(index) || log.changed > run.ended_by {
             return Err(FullReadReason::FilesChanged);
         }
-        let doubt_after_snapshot = if !run.mount.has_written_at(log.written) {
+        // If the index is newer than its segment, Kafka may have been killed while it rebuilt the index.
+        let doubt_after_snapshot = if !run.mount.was_mounted_at(log.modified) {
             Some(FullReadReason::Remounted)
-        } else if index.written > log.written + WRITE_MARGIN {
+        } else if index.modified > log.modified + WRITE_MARGIN {
             Some(FullReadReason::Interrupted)
         } else {
             None
         };
         let next_base = target.segments.iter().map(|(base, _)| *base).find(|base| *base > base_offset);
-        let (has_first_snapshot, newest_snapshot) = snapshots_of(target, base_offset, next_base)?;
+        // Kafka writes a snapshot after a roll, a truncation and a recovery. Only a log's first segment needs none.
+        let has_base_snapshot = target.has_file(base_offset, FileKind::Snapshot);
+        if !has_base_snapshot && target.segments.first().is_some_and(|(first, _)| *first != base_offset) {
+            return Err(FullReadReason::Interrupted);
+        }
+        let snapshots = target.snapshot_offsets().filter(|offset| next_base.is_none_or(|next| *offset <= next));
+        let newest_snapshot = snapshots.fold(base_offset, Offset::max);
+        // The batches after the newest snapshot, if there are any, may be skipped only if this mount wrote them.
         if doubt_after_snapshot.is_none() && newest_snapshot < next_base.unwrap_or(high_watermark) {
             let unsnapshotted = bytes_from(storage, &path(FileKind::Log), newest_snapshot.0 - base_offset.0, len);
             run.mount.claimed_bytes.fetch_add(unsnapshotted.ok_or(FullReadReason::DiskError)?, Ordering::Relaxed);
@@ -198,11 +209,11 @@ impl CrashProof {
             partition: target.inputs.topic_partition.clone(),
             next_base,
             is_newer_than_checkpoint: log.changed > run.checkpointed_at,
-            has_first_snapshot,
+            has_base_snapshot,
             newest_snapshot,
             doubt_after_snapshot,
             high_watermark,
-            leader: target.proof.filter(|proof| proof.covers(high_watermark)).map(|_| Arc::clone(&self.witness)),
+            leader: target.leader_proof.filter(|proof| proof.covers(high_watermark)).map(|_| Arc::clone(&self.witness)),
             mount: Arc::clone(&run.mount),
         })
     }
@@ -214,23 +225,6 @@ fn times_of(path: &Path) -> Result<FileTimes, FullReadReason> {
         io::ErrorKind::NotFound => FullReadReason::FilesChanged,
         _ => FullReadReason::DiskError,
     })
-}
-
-/// Returns whether a segment has a snapshot at its base offset, and the offset of its newest one.
-///
-/// Kafka writes a snapshot after a roll, a truncation and a recovery. Only the first segment of a log needs none.
-fn snapshots_of(
-    target: &LogTarget,
-    base_offset: Offset,
-    next_base: Option<Offset>,
-) -> Result<(bool, Offset), FullReadReason> {
-    let has_first = target.has(base_offset, FileKind::Snapshot);
-    if !has_first && target.segments.first().is_some_and(|(first, _)| *first != base_offset) {
-        return Err(FullReadReason::Interrupted);
-    }
-    let snapshots = target.snapshot_offsets();
-    let newest = snapshots.filter(|offset| next_base.is_none_or(|next| *offset <= next)).fold(base_offset, Offset::max);
-    Ok((has_first, newest))
 }
 
 /// Returns about how many bytes of a segment follow a relative offset.
@@ -249,8 +243,9 @@ fn bytes_from(storage: &dyn Storage, log: &Path, relative_offset: i64, len: u64)
 pub(in crate::engine) struct SkippableSegment {
     partition: TopicPartition,
     next_base: Option<Offset>,
+    /// Whether the file changed after the broker last wrote its high watermarks.
     is_newer_than_checkpoint: bool,
-    has_first_snapshot: bool,
+    has_base_snapshot: bool,
     newest_snapshot: Offset,
     /// Why the batches after the newest producer snapshot must be read; `None` if they may be skipped too.
     doubt_after_snapshot: Option<FullReadReason>,
@@ -261,7 +256,7 @@ pub(in crate::engine) struct SkippableSegment {
 }
 
 impl SkippableSegment {
-    /// Reads a sample of the segment, and returns a scanner for its end. The scan must then pass [`Self::confirm`].
+    /// Samples the segment, and returns a scanner for its end. The scan must pass [`Self::check_scanned_end`].
     pub(super) fn skip_prefix(
         &self,
         storage: &dyn Storage,
@@ -273,7 +268,7 @@ impl SkippableSegment {
         let path = |offset, kind| dir.join(segment_file_name(offset, kind));
         let index = |kind| read_index(storage, &path(base_offset, kind)).or(Err(FullReadReason::Mismatch));
         let producers = |offset: Offset| -> Result<Vec<SnapshotEntry>, FullReadReason> {
-            if offset == base_offset && !self.has_first_snapshot {
+            if offset == base_offset && !self.has_base_snapshot {
                 return Ok(Vec::new());
             }
             let bytes = read_whole(storage, &path(offset, FileKind::Snapshot), limits::PRODUCER_SNAPSHOT.bytes());
@@ -302,7 +297,7 @@ impl SkippableSegment {
     }
 
     /// Checks that the segment ends as a killed process leaves it, and that the disk has all of it.
-    pub(super) fn confirm(&self, path: &Path, scan: &SegmentScan) -> Result<(), FullReadReason> {
+    pub(super) fn check_scanned_end(&self, path: &Path, scan: &SegmentScan) -> Result<(), FullReadReason> {
         let is_complete = if let Some(next_base) = self.next_base {
             scan.stop == ScanStop::EndOfFile && scan.next_offset == next_base
         } else {
@@ -316,8 +311,7 @@ impl SkippableSegment {
         if !is_complete || !scan.is_regular_up_to(scan.valid_up_to.0) {
             return Err(FullReadReason::Damage);
         }
-        // The file changed after the checkpoint, but has no batch beyond it. So something other than an append changed
-        // it.
+        // A file that changed after the checkpoint, but has no batch beyond it, was not changed by an append.
         if self.is_newer_than_checkpoint && scan.next_offset <= self.high_watermark && scan.tail.is_none() {
             return Err(FullReadReason::FilesChanged);
         }
@@ -328,11 +322,11 @@ impl SkippableSegment {
         }
     }
 
-    /// Predicts from one batch header whether most of the segment at `path` will be skipped.
-    pub(in crate::engine) fn is_promising(&self, storage: &dyn Storage, path: &Path) -> bool {
+    /// Predicts from the last indexed batch whether most of the segment at `path` will be skipped. The producers' state
+    /// must follow from a snapshot, or else from sequence numbers, which only batches with a producer id have.
+    pub(in crate::engine) fn is_likely_skipped(&self, storage: &dyn Storage, path: &Path) -> bool {
         let last_header = || {
-            let index = storage.open(&path.with_extension("index")).ok()?;
-            let position = last_position_before(&*index, index.opened_len().ok()?, u64::MAX).ok()?.0;
+            let position = last_indexed_position(storage, path, u64::MAX)?;
             BatchHeader::decode(&read_range(&*storage.open(path).ok()?, position..position + HEADER_LEN as u64)?)
         };
         let Some(header) = last_header().filter(|header| !header.attributes.is_transactional()) else {

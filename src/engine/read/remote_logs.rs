@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::DirFacts;
-use super::replica_ends::topic_id;
+use super::replica_ends::read_topic_id;
 use super::segment_file::read_epoch_checkpoint;
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
-use crate::engine::mirror::{each_batch, segments_in};
+use crate::engine::mirror::{for_each_batch, segments_in};
 use crate::format::file_name::DirName;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::UncheckedBatch;
@@ -19,14 +19,12 @@ use crate::format::remote_log_metadata::{self, PartitionId, REMOTE_METADATA_TOPI
 use crate::plan::retention::uploads::{Lineage, RemoteLog};
 use crate::terms::{Offset, TopicPartition, limits};
 
-/// The parameters of [`read_remote_logs`].
 pub(crate) struct RemoteLogsRequest<'a> {
     pub(crate) log_dirs: &'a [PathBuf],
     /// The partitions to report, each with its first local offset.
-    pub(crate) partitions: &'a BTreeMap<PartitionId, Offset>,
+    pub(crate) local_starts: &'a BTreeMap<PartitionId, Offset>,
     /// The read limit, if a broker may be running.
     pub(crate) bytes_per_second: Option<u64>,
-    /// Returns `false` once the result is no longer needed.
     pub(crate) is_wanted: &'a (dyn Fn() -> bool + Sync),
 }
 
@@ -38,14 +36,14 @@ pub(crate) struct RemoteLogs {
     /// The checkpointed log start offsets. Those of tiered partitions include the remote segments.
     pub(crate) log_starts: BTreeMap<TopicPartition, Offset>,
     /// The partitions of the metadata topic that were ignored, each with the reason.
-    pub(crate) unusable: Vec<(PathBuf, String)>,
+    pub(crate) ignored_dirs: Vec<(PathBuf, String)>,
 }
 
 /// Reads the topic id and the leader epochs of the partition in `dir`. Returns `None` if either is unreadable.
 pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage> {
     let epochs = read_epoch_checkpoint(storage, dir, limits::LEADER_EPOCHS)?;
     let ascends = epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
-    let topic_id = topic_id(storage, dir)?;
+    let topic_id = read_topic_id(storage, dir)?;
     ascends.then_some(Lineage { topic_id, epochs })
 }
 
@@ -54,7 +52,7 @@ pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage>
 /// A damaged partition of the metadata topic is ignored as a whole, because the damage may hide a deletion.
 pub(crate) fn read_remote_logs(storage: &dyn Storage, request: &RemoteLogsRequest<'_>) -> RemoteLogs {
     let mut found = RemoteLogs::default();
-    let rate_limit = ReadRateLimiter::limited(request.bytes_per_second);
+    let rate_limit = ReadRateLimiter::with_rate(request.bytes_per_second);
     let counter = AtomicU64::new(0);
     let options = ReadOptions { pace: &rate_limit, keeps_cache: request.bytes_per_second.is_some(), counter: &counter };
     for path in request.log_dirs {
@@ -62,13 +60,12 @@ pub(crate) fn read_remote_logs(storage: &dyn Storage, request: &RemoteLogsReques
         let Ok(facts) = DirFacts::read(storage, path) else {
             continue;
         };
-        let starts = facts.log_starts.entries();
-        found.log_starts.extend(starts.iter().cloned());
+        found.log_starts.extend(facts.log_starts.entries().iter().cloned());
         for sub_dir in facts.listing.sub_dirs() {
             let DirName::Normal(partition) = &sub_dir.parsed else {
                 continue;
             };
-            if partition.topic != REMOTE_METADATA_TOPIC || request.partitions.is_empty() {
+            if partition.topic != REMOTE_METADATA_TOPIC || request.local_starts.is_empty() {
                 continue;
             }
             let dir = path.join(&sub_dir.name);
@@ -80,7 +77,7 @@ pub(crate) fn read_remote_logs(storage: &dyn Storage, request: &RemoteLogsReques
             };
             match reader.read(storage, &dir, options) {
                 Ok(()) => found.logs.append(&mut reader.logs),
-                Err(why) => found.unusable.push((dir, why)),
+                Err(why) => found.ignored_dirs.push((dir, why)),
             }
         }
     }
@@ -97,6 +94,7 @@ struct MetadataPartition<'a> {
 }
 
 impl MetadataPartition<'_> {
+    /// Applies all batches in `dir`. The error says why the partition must be ignored.
     fn read(&mut self, storage: &dyn Storage, dir: &Path, options: ReadOptions<'_>) -> Result<(), String> {
         let mut buffer = WindowBuffer::default();
         let segments = segments_in(storage, dir).map_err(|error| error.message())?;
@@ -105,22 +103,21 @@ impl MetadataPartition<'_> {
                 return Err("the inspection was canceled".to_owned());
             }
             let mut has_bad_batch = false;
-            let skipped = each_batch(storage, &dir.join(name), 0, options, &mut buffer, &mut |_, batch| {
-                self.batch(batch).inspect_err(|_| has_bad_batch = true)
+            let skip_reasons = for_each_batch(storage, &dir.join(name), 0, options, &mut buffer, &mut |_, batch| {
+                self.apply_batch(batch).inspect_err(|_| has_bad_batch = true)
             });
-            let skipped = skipped.map_err(|error| error.message())?;
+            let skip_reasons = skip_reasons.map_err(|error| error.message())?;
             // A crash or a running broker leaves an incomplete batch after the committed records.
-            let is_torn_tail = !has_bad_batch
-                && number + 1 == segments.len()
-                && self.next_offset.unwrap_or(*base_offset) >= self.high_watermark;
-            if !is_torn_tail && let Some(why) = skipped.first() {
+            let has_all_committed = self.next_offset.unwrap_or(*base_offset) >= self.high_watermark;
+            let is_torn_tail = !has_bad_batch && number + 1 == segments.len() && has_all_committed;
+            if !is_torn_tail && let Some(why) = skip_reasons.first() {
                 return Err(format!("{name}: {why}"));
             }
         }
         Ok(())
     }
 
-    fn batch(&mut self, bytes: &[u8]) -> Result<(), String> {
+    fn apply_batch(&mut self, bytes: &[u8]) -> Result<(), String> {
         let batch = UncheckedBatch::split_first(bytes).and_then(|(batch, _)| batch.check_crc());
         let batch = batch.map_err(|error| error.to_string())?;
         let header = batch.header();
@@ -135,7 +132,7 @@ impl MetadataPartition<'_> {
             let Some(value) = record.value else { continue };
             let (partition, event) = remote_log_metadata::decode(value)
                 .map_err(|error| format!("the record at offset {}: {error}", record.offset))?;
-            if let Some(local_start) = self.request.partitions.get(&partition) {
+            if let Some(local_start) = self.request.local_starts.get(&partition) {
                 let log = self.logs.entry(partition).or_default();
                 log.apply(event, record.offset < self.high_watermark, *local_start);
             }

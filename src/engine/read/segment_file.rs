@@ -1,4 +1,4 @@
-//! Reads a segment for a [`BatchWalk`](crate::log::BatchWalk), and reads around its bad sectors.
+//! Reads a segment for a *walk*, which is one pass over its batches, and reads around its bad sectors.
 //!
 //! [`ValidBatches`] remembers the headers of the valid batches, so that a second walk need not read them. Neighboring
 //! headers differ in few bytes. Their differences are compressed column by column, to about 10 bytes each.
@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::dir_facts::read_whole;
 use super::evidence::read_witnesses;
-use crate::disk::{DiskAction, DiskError, ReadAt, Storage, WINDOW};
+use crate::disk::{DiskAction, DiskError, ReadAt, Storage, WINDOW_BYTES};
 use crate::engine::retention::read_index;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
@@ -24,30 +24,28 @@ use crate::terms::{CommandLine, Offset, limits};
 /// The unit in which the kernel fails a read.
 const PAGE: u64 = 4096;
 /// More unreadable bytes in one segment mean that the device has failed, and not some of its sectors.
-const MAX_UNREADABLE: u64 = 16 << 20;
+const MAX_UNREADABLE_BYTES: u64 = 16 << 20;
 
 /// The number of headers in a [`PackedRun`].
 const RUN_BATCHES: usize = 512;
 /// The memory for the runs of all threads. Further batches are read again.
-const MAX_HELD_BYTES: usize = 48 << 20;
-static HELD_BYTES: AtomicUsize = AtomicUsize::new(0);
+const MAX_PACKED_BYTES: usize = 48 << 20;
+static PACKED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
-/// An open `.log` file. Call [`Self::check`] before you use what a walk found.
+/// An open `.log` file. Call [`Self::check_reads`] before you use what a walk found.
 pub(in crate::engine) struct SegmentFile {
     file: Box<dyn ReadAt>,
     path: PathBuf,
     len: u64,
     buffer: Vec<u8>,
-    /// The part of the file that is in the buffer.
-    held: Range<u64>,
+    buffered_range: Range<u64>,
     /// In ascending order. These bytes are never read again, because each attempt can take seconds.
     unreadable: Vec<Range<u64>>,
     failure: Option<DiskError>,
     is_strict: bool,
-    /// The bytes that one read takes at least.
-    window: u64,
+    min_read_bytes: u64,
     /// The batches that need not be read again; `None` if none are remembered.
-    valid: Option<ValidBatches>,
+    valid_batches: Option<ValidBatches>,
 }
 
 impl SegmentFile {
@@ -60,90 +58,89 @@ impl SegmentFile {
             path: path.to_owned(),
             len,
             buffer: Vec::new(),
-            held: 0..0,
+            buffered_range: 0..0,
             unreadable: Vec::new(),
             failure: None,
             is_strict: false,
-            window: WINDOW as u64,
-            valid: None,
+            min_read_bytes: WINDOW_BYTES as u64,
+            valid_batches: None,
         })
     }
 
-    /// Makes the file remember its valid batches, starting with `known`. A walk passes those after damage twice.
-    pub(in crate::engine) fn remembering(mut self, known: ValidBatches) -> Self {
-        self.valid = Some(known);
+    /// Makes the file add its valid batches to the `earlier` ones. A walk visits the batches after damage twice.
+    pub(in crate::engine) fn with_batch_cache(mut self, earlier: ValidBatches) -> Self {
+        self.valid_batches = Some(earlier);
         self
     }
 
     /// Returns the batches that are remembered. Those with a bad sector are not among them.
-    pub(in crate::engine) fn into_valid(self) -> ValidBatches {
-        self.valid.unwrap_or_default()
+    pub(in crate::engine) fn into_valid_batches(self) -> ValidBatches {
+        self.valid_batches.unwrap_or_default()
     }
 
-    /// Makes a bad sector an error like any other.
-    pub(in crate::engine) fn strict(mut self) -> Self {
+    pub(in crate::engine) fn failing_at_bad_sectors(mut self) -> Self {
         self.is_strict = true;
         self
     }
 
     /// Makes the file read only the pages that are asked for, for a walk over the headers of large batches.
-    pub(in crate::engine) fn by_pages(mut self) -> Self {
-        self.window = PAGE;
+    pub(in crate::engine) fn with_page_reads(mut self) -> Self {
+        self.min_read_bytes = PAGE;
         self
     }
 
     /// Fails if a read failed for another reason than a bad sector.
-    pub(in crate::engine) fn check(&mut self) -> Result<(), DiskError> {
+    pub(in crate::engine) fn check_reads(&mut self) -> Result<(), DiskError> {
         self.failure.take().map_or(Ok(()), Err)
     }
 
     /// Returns the bad sectors that were met so far, in ascending order.
-    pub(in crate::engine) fn unreadable(&self) -> &[Range<u64>] {
+    pub(in crate::engine) fn bad_sectors(&self) -> &[Range<u64>] {
         &self.unreadable
     }
 
-    /// Fills the buffer so that it holds `wanted`. After an I/O error it reads page by page, records each page that
+    /// Fills the buffer so that it holds `needed`. After an I/O error it reads page by page, records each page that
     /// fails, and shows it as zeros. A strict file fails at the first error instead.
     #[cold]
-    fn load(&mut self, wanted: Range<u64>) -> io::Result<()> {
-        let (start, end) = if self.remembered(wanted.start).is_some() {
-            // A later walk needs only the markers among the batches that it knows.
-            (wanted.start, wanted.end)
+    fn load(&mut self, needed: Range<u64>) -> io::Result<()> {
+        let (start, end) = if self.remembered(needed.start).is_some() {
+            // Of remembered batches, a walk reads only the small transaction markers, so reading ahead is a waste.
+            (needed.start, needed.end)
         } else {
             // Equal offsets within a page make the copy from the page cache faster.
-            let start = wanted.start - wanted.start % PAGE;
-            (start, wanted.end.max(start + self.window).min(self.len))
+            let start = needed.start - needed.start % PAGE;
+            (start, needed.end.max(start + self.min_read_bytes).min(self.len))
         };
-        if self.buffer.len() < index(end - start) {
-            self.buffer.resize(index(end - start), 0);
+        if self.buffer.len() < to_usize(end - start) {
+            self.buffer.resize(to_usize(end - start), 0);
         }
         // The windows of a large batch overlap, and their common part is not read again.
         let mut kept_until = start;
-        if self.held.contains(&start) {
-            kept_until = self.held.end.min(end);
-            let kept = index(start - self.held.start)..index(kept_until - self.held.start);
+        if self.buffered_range.contains(&start) {
+            kept_until = self.buffered_range.end.min(end);
+            let kept = to_usize(start - self.buffered_range.start)..to_usize(kept_until - self.buffered_range.start);
             self.buffer.copy_within(kept, 0);
         }
-        self.held = start..kept_until;
-        let mut step = (end - start + start % PAGE).max(PAGE);
-        while self.held.end < end {
-            let at = self.held.end;
+        self.buffered_range = start..kept_until;
+        // The first attempt reads all pages at once.
+        let mut read_size = (end - start + start % PAGE).max(PAGE);
+        while self.buffered_range.end < end {
+            let at = self.buffered_range.end;
             let bad = self.next_unreadable(at);
             let is_bad = bad.as_ref().is_some_and(|range| range.start <= at);
             let limit = bad.map_or(end, |range| if is_bad { range.end } else { range.start });
-            let until = limit.min(end).min(at + step - at % PAGE);
-            let space = self.buffer.get_mut(index(at - start)..index(until - start));
-            let space = space.unwrap_or_default();
+            let until = limit.min(end).min(at + read_size - at % PAGE);
+            let space = self.buffer.get_mut(to_usize(at - start)..to_usize(until - start)).unwrap_or_default();
             if is_bad {
                 space.fill(0);
-                self.held.end = until;
+                self.buffered_range.end = until;
                 continue;
             }
             match self.file.read_at(space, at) {
                 Ok(0) => return Err(io::Error::other("the file shrank while it was read")),
-                Ok(read) => self.held.end += read as u64,
+                Ok(read) => self.buffered_range.end += read as u64,
                 Err(error) if self.is_strict || error.raw_os_error() != Some(nix::libc::EIO) => return Err(error),
-                Err(_) if step > PAGE => step = PAGE,
+                Err(_) if read_size > PAGE => read_size = PAGE,
                 Err(_) => self.add_unreadable(at..until)?,
             }
         }
@@ -157,16 +154,16 @@ impl SegmentFile {
     }
 
     fn add_unreadable(&mut self, range: Range<u64>) -> io::Result<()> {
-        let at = self.unreadable.partition_point(|known| known.end < range.start);
+        let at = self.unreadable.partition_point(|bad| bad.end < range.start);
         match self.unreadable.get_mut(at) {
-            Some(before) if before.end == range.start => before.end = range.end,
+            Some(adjacent) if adjacent.end == range.start => adjacent.end = range.end,
             _ => self.unreadable.insert(at, range),
         }
         let total: u64 = self.unreadable.iter().map(|range| range.end - range.start).sum();
-        if total > MAX_UNREADABLE {
+        if total > MAX_UNREADABLE_BYTES {
             return Err(io::Error::other(format!(
                 "more than {} are unreadable, so copy the log dir to another disk with {} first",
-                size_text(MAX_UNREADABLE),
+                size_text(MAX_UNREADABLE_BYTES),
                 CommandLine::evacuate()
             )));
         }
@@ -181,22 +178,21 @@ impl SegmentSource for SegmentFile {
         if position >= end || self.failure.is_some() {
             return &[];
         }
-        if (position < self.held.start || end > self.held.end)
+        if (position < self.buffered_range.start || end > self.buffered_range.end)
             && let Err(error) = self.load(position..end)
         {
             let error = DiskError::new(DiskAction::Read, &self.path, error);
-            self.failure = Some(error.at(self.held.end));
+            self.failure = Some(error.at(self.buffered_range.end));
             return &[];
         }
-        let start = self.held.start;
-        let bytes = self.buffer.get(index(position - start)..index(end - start));
-        bytes.unwrap_or_default()
+        let start = self.buffered_range.start;
+        self.buffer.get(to_usize(position - start)..to_usize(end - start)).unwrap_or_default()
     }
 
     fn remember(&mut self, position: u64, header: &BatchHeader) {
-        if self.valid.is_some()
+        if self.valid_batches.is_some()
             && self.is_readable(position..position + header.size())
-            && let Some(valid) = &mut self.valid
+            && let Some(valid) = &mut self.valid_batches
         {
             valid.push(position, header);
         }
@@ -204,16 +200,15 @@ impl SegmentSource for SegmentFile {
 
     #[inline]
     fn remembered(&mut self, position: u64) -> Option<BatchHeader> {
-        self.valid.as_mut()?.get(position)
+        self.valid_batches.as_mut()?.get(position)
     }
 
     fn is_readable(&self, range: Range<u64>) -> bool {
-        let next = self.next_unreadable(range.start);
-        next.is_none_or(|bad| bad.start >= range.end)
+        self.next_unreadable(range.start).is_none_or(|bad| bad.start >= range.end)
     }
 }
 
-fn index(position: u64) -> usize {
+fn to_usize(position: u64) -> usize {
     usize::try_from(position).unwrap_or(usize::MAX)
 }
 
@@ -235,8 +230,9 @@ pub(in crate::engine) fn read_epoch_checkpoint(
 
 /// Returns the context of the first of `segments`, which are base offsets and lengths in ascending order.
 ///
-/// `log` has the fields that describe the whole log, and `previous_epoch`.
-pub(in crate::engine) fn segment_context(
+/// The fields about the whole log, and `previous_epoch`, are copied from `log`. The *witnesses* are the other two
+/// indexes and the snapshot at the end of the segment. For the last one, that is the recovery point (`checkpoints[0]`).
+pub(in crate::engine) fn read_segment_context(
     storage: &dyn Storage,
     dir: &Path,
     segments: &[(Offset, u64)],
@@ -252,6 +248,7 @@ pub(in crate::engine) fn segment_context(
     });
     let path = dir.join(segment_file_name(base_offset, FileKind::Index));
     let bytes = read_index(storage, &path).unwrap_or_default();
+    // The entries count up to the first whose position does not rise, such as the zeros of a preallocated index.
     let mut previous = 0;
     let rises = |entry: &OffsetEntry| std::mem::replace(&mut previous, entry.position) < entry.position;
     SegmentContext {
@@ -265,7 +262,7 @@ pub(in crate::engine) fn segment_context(
     }
 }
 
-/// Positions and headers, in ascending order.
+/// Batch headers with their positions, in ascending order.
 type PositionedHeaders = Vec<(u64, BatchHeader)>;
 
 /// The headers of a segment's valid batches.
@@ -273,8 +270,8 @@ type PositionedHeaders = Vec<(u64, BatchHeader)>;
 pub(in crate::engine) struct ValidBatches {
     runs: Vec<Arc<PackedRun>>,
     /// The adjacent batches after the last run.
-    newest: PositionedHeaders,
-    /// The run that was looked at last.
+    pending: PositionedHeaders,
+    /// The headers of the run that was unpacked last.
     unpacked: PositionedHeaders,
     /// The position after the last batch.
     end: u64,
@@ -286,11 +283,11 @@ impl ValidBatches {
         if position < self.end {
             return;
         }
-        if position > self.end || self.newest.len() == RUN_BATCHES {
-            self.runs.extend(PackedRun::of(&self.newest, self.end).map(Arc::new));
-            self.newest.clear();
+        if position > self.end || self.pending.len() == RUN_BATCHES {
+            self.runs.extend(PackedRun::pack(&self.pending, self.end).map(Arc::new));
+            self.pending.clear();
         }
-        self.newest.push((position, *header));
+        self.pending.push((position, *header));
         self.end = position + header.size();
     }
 
@@ -299,36 +296,37 @@ impl ValidBatches {
         if position >= self.end {
             return None;
         }
-        let at = self.runs.partition_point(|run| run.place.end <= position);
+        let at = self.runs.partition_point(|run| run.positions.end <= position);
         let headers = match self.runs.get(at) {
-            None => &self.newest,
-            Some(run) if position < run.place.start => return None,
+            None => &self.pending,
+            Some(run) if position < run.positions.start => return None,
             Some(run) => {
-                if self.unpacked.first().is_none_or(|batch| batch.0 != run.place.start) {
+                if self.unpacked.first().is_none_or(|(start, _)| *start != run.positions.start) {
                     self.unpacked = run.unpack()?;
                 }
                 &self.unpacked
             }
         };
-        let at = headers.binary_search_by_key(&position, |batch| batch.0).ok()?;
-        headers.get(at).map(|batch| batch.1)
+        let at = headers.binary_search_by_key(&position, |(start, _)| *start).ok()?;
+        headers.get(at).map(|(_, header)| *header)
     }
 
     pub(in crate::engine) fn heap_bytes(&self) -> usize {
         let packed: usize = self.runs.iter().map(|run| run.bytes()).sum();
-        packed + size_of_val(self.newest.as_slice()) + size_of_val(self.unpacked.as_slice())
+        packed + size_of_val(self.pending.as_slice()) + size_of_val(self.unpacked.as_slice())
     }
 }
 
-/// The headers of adjacent batches.
+/// The compressed headers of adjacent batches.
 struct PackedRun {
-    place: Range<u64>,
+    positions: Range<u64>,
     packed: Box<[u8]>,
 }
 
 impl PackedRun {
-    fn of(headers: &[(u64, BatchHeader)], end: u64) -> Option<Self> {
-        if HELD_BYTES.load(Ordering::Relaxed) >= MAX_HELD_BYTES {
+    /// Compresses the headers of batches that reach up to the position `end`; `None` if the memory is used up.
+    fn pack(headers: &[(u64, BatchHeader)], end: u64) -> Option<Self> {
+        if PACKED_BYTES.load(Ordering::Relaxed) >= MAX_PACKED_BYTES {
             return None;
         }
         let (start, _) = headers.first()?;
@@ -343,8 +341,8 @@ impl PackedRun {
             previous = bytes;
         }
         let run =
-            Self { place: *start..end, packed: lz4_flex::block::compress_prepend_size(&columns).as_slice().into() };
-        HELD_BYTES.fetch_add(run.bytes(), Ordering::Relaxed);
+            Self { positions: *start..end, packed: lz4_flex::block::compress_prepend_size(&columns).as_slice().into() };
+        PACKED_BYTES.fetch_add(run.bytes(), Ordering::Relaxed);
         Some(run)
     }
 
@@ -352,7 +350,7 @@ impl PackedRun {
         let columns = lz4_flex::block::decompress_size_prepended(&self.packed).ok()?;
         let count = columns.len() / HEADER_LEN;
         let mut bytes = [0_u8; HEADER_LEN];
-        let mut position = self.place.start;
+        let mut position = self.positions.start;
         let mut headers = Vec::with_capacity(count);
         for mut at in 0..count {
             for byte in &mut bytes {
@@ -373,6 +371,6 @@ impl PackedRun {
 
 impl Drop for PackedRun {
     fn drop(&mut self) {
-        HELD_BYTES.fetch_sub(self.bytes(), Ordering::Relaxed);
+        PACKED_BYTES.fetch_sub(self.bytes(), Ordering::Relaxed);
     }
 }

@@ -11,9 +11,9 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::dir_facts::read_whole;
+use super::log_end::last_indexed_position;
 use super::segment_file::{SegmentFile, read_epochs};
-use crate::disk::{PAGE_BYTES, ReadRateLimiter, RealStorage, Storage, map_while_waiting};
-use crate::engine::retention::last_position_before;
+use crate::disk::{PAGE_BYTES, ReadRateLimiter, RealStorage, Storage, map_parallel_reads};
 use crate::engine::store::scans::aborts::{AbortNote, AbortNotes, IndexComparison, IndexVersion};
 use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{
@@ -21,9 +21,9 @@ use crate::format::file_name::{
 };
 use crate::format::record_batch::{HEADER_LEN, MAGIC};
 use crate::format::{offset_index, producer_snapshot, txn_index};
-use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, header_at, valid_at};
+use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, header_at, valid_header_at};
 use crate::plan::preflight::{Problem, ProblemKind, not_checked};
-use crate::plan::salvage::Aborts;
+use crate::plan::salvage::AbortTracker;
 use crate::plan::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::terms::{CommandLine, Offset, Order, limits};
 
@@ -38,22 +38,22 @@ const MIN_COST_BYTES: u64 = 64 << 10;
 /// A sample is left out if the offset index leads to no batch within this many bytes of the end.
 const MAX_SAMPLE_BYTES: u64 = 2 << 20;
 /// A walk waits for its rate limit after this many bytes.
-const PACED_BYTES: u64 = 1 << 20;
+const RATE_LIMIT_STEP_BYTES: u64 = 1 << 20;
 
 /// Why the index of a segment may be wrong, the strongest reason first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Suspicion {
     Malformed,
-    /// The partition has transactions, and the larger index of the two neighbors has this many bytes.
+    /// The partition has transactions. The larger index of the two neighbors has this many bytes, and more sort first.
     Missing(Reverse<u64>),
     /// The file may lack its last entries.
-    Short,
+    MayBeShort,
     /// The cluster has transactions, but this partition shows none. Its producers may have expired from the snapshots.
     /// Most partitions are like that, so these segments are only counted.
-    NoSign,
+    NoTransactionSeen,
 }
 
-/// How much of a segment is read.
+/// How much of a segment this check reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ReadExtent {
     Nothing,
@@ -76,6 +76,7 @@ struct Suspect<'a> {
     offsets: Range<Offset>,
     segment: &'a FileStamp,
     offset_index: Option<&'a FileStamp>,
+    /// The length and modification time of its `.txnindex`; `None` if it has none.
     txn_index: IndexVersion,
     suspicion: Suspicion,
     extent: ReadExtent,
@@ -84,11 +85,9 @@ struct Suspect<'a> {
     note: AbortNote,
 }
 
-/// The notes of each log dir.
 type NotesByLogDir<'a> = BTreeMap<&'a Path, AbortNotes>;
 
-/// Returns the finding for the transaction index of the segment at `base`.
-pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
+pub(in crate::engine) fn wrong_txn_index_finding(base: Offset) -> Finding {
     let text = "The transaction index is missing or does not match the ABORT markers of its segment. Consumers with \
                 read_committed get aborted records, or miss committed ones. Kafka does not check this at startup.";
     Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text)
@@ -106,80 +105,83 @@ pub(crate) fn check_txn_indexes(
     may_have_transactions: bool,
     applied: impl Iterator<Item = RecoveryPlan>,
 ) -> TxnIndexCheck {
-    let memory = load_memory(scan, state_dir);
-    let mut suspects = find_suspects(storage, scan, &memory, may_have_transactions);
+    let dir_notes = load_notes(scan, state_dir);
+    let mut suspects = find_suspects(storage, scan, &dir_notes, may_have_transactions);
     skip_recovered(storage, scan, applied, &mut suspects);
-    let mut unknown: Vec<_> = suspects.iter_mut().filter(|suspect| suspect.suspicion < Suspicion::NoSign).collect();
-    let is_settled = |outcome| matches!(outcome, IndexComparison::Right | IndexComparison::Wrong);
-    unknown.retain(|suspect| !suspect.remembered(storage).is_some_and(is_settled));
-    spend_budget(&mut unknown);
+    let mut undecided: Vec<_> =
+        suspects.iter_mut().filter(|suspect| suspect.suspicion != Suspicion::NoTransactionSeen).collect();
+    let is_conclusive = |outcome| matches!(outcome, IndexComparison::Right | IndexComparison::Wrong);
+    undecided.retain(|suspect| !suspect.noted_outcome(storage).is_some_and(is_conclusive));
+    spend_budget(&mut undecided);
     let unlimited = ReadRateLimiter::unlimited();
-    let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage, &unlimited));
-    save_memory(&memory, state_dir, &suspects, &outcomes);
-    conclude(&suspects, outcomes)
+    let outcomes = map_parallel_reads(&suspects, |suspect| suspect.compare(storage, &unlimited));
+    save_notes(&dir_notes, state_dir, &suspects, &outcomes);
+    summarize_outcomes(&suspects, outcomes)
 }
 
 impl TxnIndexCheck {
     /// Returns what earlier checks prove about the partitions of `listing`. It reads no batch.
-    pub(crate) fn remembered(storage: &dyn Storage, listing: &RecoveryPlan, state_dir: Option<&Path>) -> Self {
-        let mut memory = load_memory(listing, state_dir);
-        memory.retain(|_, notes| !notes.0.is_empty());
-        let logs = served_logs(listing).filter(|(log_dir, _)| memory.contains_key(log_dir));
-        let segments = logs.flat_map(|(log_dir, log)| flushed_segments(log_dir, log, &memory));
-        let wrong = segments.filter(|suspect| suspect.remembered(storage) == Some(IndexComparison::Wrong));
-        Self { problems: wrong.map(|suspect| suspect.wrong()).collect(), unread_segments: 0 }
+    pub(crate) fn from_earlier_checks(storage: &dyn Storage, listing: &RecoveryPlan, state_dir: Option<&Path>) -> Self {
+        let mut dir_notes = load_notes(listing, state_dir);
+        dir_notes.retain(|_, notes| !notes.0.is_empty());
+        let logs = served_logs(listing).filter(|(log_dir, _)| dir_notes.contains_key(log_dir));
+        let segments = logs.flat_map(|(log_dir, log)| flushed_segments(log_dir, log, &dir_notes));
+        let wrong = segments.filter(|suspect| suspect.noted_outcome(storage) == Some(IndexComparison::Wrong));
+        Self { problems: wrong.map(|suspect| suspect.wrong_index_problem()).collect(), unread_segments: 0 }
     }
 
     /// Checks whether an earlier check has found a wrong index in `log_dir`. It may have been rebuilt since.
-    pub(crate) fn has_found_wrong(state_dir: &Path, log_dir: &Path) -> bool {
+    pub(crate) fn has_noted_wrong_index(state_dir: &Path, log_dir: &Path) -> bool {
         let notes = AbortNotes::load(state_dir, log_dir);
         notes.0.values().any(|note| matches!(note.compared, Some((_, IndexComparison::Wrong))))
     }
 
     /// Walks about `bytes` of what earlier checks have left, and at least one segment. The broker may be running.
     /// Only partitions that show transactions are read and counted.
-    pub(crate) fn continued(
+    pub(crate) fn check_next_segments(
         storage: &dyn Storage,
         listing: &RecoveryPlan,
         state_dir: &Path,
         bytes: u64,
         rate_limit: &ReadRateLimiter,
     ) -> Self {
-        let memory = load_memory(listing, Some(state_dir));
-        let mut suspects = find_suspects(storage, listing, &memory, false);
+        let dir_notes = load_notes(listing, Some(state_dir));
+        let mut suspects = find_suspects(storage, listing, &dir_notes, false);
         let mut spent = 0;
         for suspect in &mut suspects {
-            if spent <= bytes && suspect.remembered(storage).is_none() {
+            if spent <= bytes && suspect.noted_outcome(storage).is_none() {
                 suspect.extent = ReadExtent::Whole;
                 spent += suspect.cost(ReadExtent::Whole);
             }
         }
         let outcomes: Vec<_> = suspects.iter().map(|suspect| suspect.compare(storage, rate_limit)).collect();
-        save_memory(&memory, Some(state_dir), &suspects, &outcomes);
-        let with = |wanted| suspects.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == wanted);
-        Self {
-            problems: with(IndexComparison::Wrong).map(|(suspect, _)| suspect.wrong()).collect(),
-            unread_segments: with(IndexComparison::Incomplete)
-                .filter(|(suspect, _)| suspect.extent == ReadExtent::Nothing)
-                .count() as u64,
+        save_notes(&dir_notes, Some(state_dir), &suspects, &outcomes);
+        let mut check = Self::default();
+        for (suspect, outcome) in suspects.iter().zip(outcomes) {
+            match outcome {
+                IndexComparison::Wrong => check.problems.push(suspect.wrong_index_problem()),
+                IndexComparison::Incomplete if suspect.extent == ReadExtent::Nothing => check.unread_segments += 1,
+                _ => {}
+            }
         }
+        check
     }
 }
 
-fn load_memory<'a>(plan: &'a RecoveryPlan, state_dir: Option<&Path>) -> NotesByLogDir<'a> {
+fn load_notes<'a>(plan: &'a RecoveryPlan, state_dir: Option<&Path>) -> NotesByLogDir<'a> {
     let load = |dir: &'a LogDirPlan| Some((dir.path.as_path(), AbortNotes::load(state_dir?, &dir.path)));
     plan.log_dirs.iter().filter(|dir| !dir.partitions.is_empty()).filter_map(load).collect()
 }
 
 /// Replaces the notes with those of `suspects`, and so forgets the segments that are gone.
-fn save_memory(
-    before: &NotesByLogDir<'_>,
+fn save_notes(
+    old_notes: &NotesByLogDir<'_>,
     state_dir: Option<&Path>,
     suspects: &[Suspect<'_>],
     outcomes: &[IndexComparison],
 ) {
     let Some(state_dir) = state_dir else { return };
-    for (log_dir, old) in before {
+    for (log_dir, old) in old_notes {
         let mut notes = AbortNotes::default();
         for (suspect, &outcome) in suspects.iter().zip(outcomes).filter(|(suspect, _)| suspect.log_dir == *log_dir) {
             let mut note = suspect.note;
@@ -187,7 +189,7 @@ fn save_memory(
                 note.compared = Some((suspect.txn_index, outcome));
             }
             if note != AbortNote::default() {
-                notes.0.insert(suspect.key(), note);
+                notes.0.insert(suspect.note_key(), note);
             }
         }
         if notes != *old {
@@ -197,31 +199,31 @@ fn save_memory(
 }
 
 /// Turns the outcome for each suspect into problems, and counts the segments that were not compared to their end.
-fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<IndexComparison>) -> TxnIndexCheck {
+fn summarize_outcomes(suspects: &[Suspect<'_>], outcomes: Vec<IndexComparison>) -> TxnIndexCheck {
     let mut check = TxnIndexCheck::default();
-    let mut is_one_deleted = false;
-    let mut in_doubt = BTreeSet::new();
+    let mut has_deleted_index = false;
+    let mut unchecked = BTreeSet::new();
     for (suspect, outcome) in suspects.iter().zip(outcomes) {
         match outcome {
             IndexComparison::Right => {}
             IndexComparison::Wrong => {
-                is_one_deleted |= suspect.lacks_index();
-                check.problems.push(suspect.wrong());
+                has_deleted_index |= suspect.lacks_index();
+                check.problems.push(suspect.wrong_index_problem());
             }
-            IndexComparison::Unreadable if suspect.suspicion < Suspicion::Short => {
-                check.problems.push(suspect.unreadable());
+            IndexComparison::Unreadable if suspect.suspicion == Suspicion::Malformed || suspect.lacks_index() => {
+                check.problems.push(suspect.unreadable_problem());
             }
             IndexComparison::Unreadable | IndexComparison::Incomplete => {
                 check.unread_segments += 1;
                 if suspect.lacks_index() {
-                    in_doubt.insert((suspect.log_dir, suspect.log.dir_name.as_str()));
+                    unchecked.insert((suspect.log_dir, suspect.log.dir_name.as_str()));
                 }
             }
         }
     }
     // Whatever has deleted one index may have deleted all.
-    if is_one_deleted {
-        check.problems.extend(in_doubt.into_iter().map(|(log_dir, name)| may_lack_indexes(log_dir, name)));
+    if has_deleted_index {
+        check.problems.extend(unchecked.into_iter().map(|(log_dir, name)| unchecked_partition_problem(log_dir, name)));
     }
     check
 }
@@ -237,12 +239,12 @@ fn spend_budget(suspects: &mut [&mut Suspect<'_>]) {
         suspect.extent = ReadExtent::Whole;
     }
     let mut spent = 0;
-    for (extent, budget, count) in [
+    for (extent, budget, max_segments) in [
         (ReadExtent::Whole, BUDGET_BYTES / 2, usize::MAX),
         (ReadExtent::End, BUDGET_BYTES, MAX_SAMPLES),
         (ReadExtent::Whole, BUDGET_BYTES, usize::MAX),
     ] {
-        for suspect in others.iter_mut().filter(|suspect| suspect.extent != ReadExtent::Whole).take(count) {
+        for suspect in others.iter_mut().filter(|suspect| suspect.extent != ReadExtent::Whole).take(max_segments) {
             let total = spent - suspect.cost(suspect.extent) + suspect.cost(extent);
             if total <= budget {
                 suspect.extent = extent;
@@ -253,7 +255,7 @@ fn spend_budget(suspects: &mut [&mut Suspect<'_>]) {
     }
 }
 
-fn may_lack_indexes(log_dir: &Path, dir_name: &str) -> Problem {
+fn unchecked_partition_problem(log_dir: &Path, dir_name: &str) -> Problem {
     let text = format!(
         "A transaction index on this broker is missing, and krescue has not checked whether {dir_name} has lost any."
     );
@@ -261,29 +263,31 @@ fn may_lack_indexes(log_dir: &Path, dir_name: &str) -> Problem {
     Problem { kind: ProblemKind::TxnIndexesUnread, ..problem }
 }
 
-/// Drops the suspects whose indexes a recovery has just rebuilt, so that their segments are not read a second time.
+/// Drops the suspects whose indexes an `applied` recovery has rebuilt since the broker last ran, to spare their read.
 fn skip_recovered(
     storage: &dyn Storage,
     scan: &RecoveryPlan,
     applied: impl Iterator<Item = RecoveryPlan>,
     suspects: &mut Vec<Suspect<'_>>,
 ) {
-    let recovered: Vec<_> = scan.log_dirs.iter().filter(|dir| dir.is_recovered(scan.kafka_version)).collect();
+    let recovered: Vec<_> = scan.log_dirs.iter().filter(|dir| dir.was_marked_by_krescue(scan.kafka_version)).collect();
     if recovered.is_empty() || suspects.is_empty() {
         return;
     }
     for plan in applied.filter(|plan| plan.act == PlanKind::Recover) {
-        for then in &plan.log_dirs {
-            let Some(now) = recovered.iter().find(|now| now.path == then.path) else { continue };
-            let Some(marked_at) = written_at(now, CLEAN_SHUTDOWN_MARKER) else { continue };
+        for earlier in &plan.log_dirs {
+            let Some(current) = recovered.iter().find(|current| current.path == earlier.path) else {
+                continue;
+            };
+            let Some(marked_at) = written_at(current, CLEAN_SHUTDOWN_MARKER) else { continue };
             let has_broker_run =
-                written_at(now, HIGH_WATERMARK_CHECKPOINT) != written_at(then, HIGH_WATERMARK_CHECKPOINT);
+                written_at(current, HIGH_WATERMARK_CHECKPOINT) != written_at(earlier, HIGH_WATERMARK_CHECKPOINT);
             if has_broker_run {
                 return;
             }
-            let rebuilt = rebuilt_segments(then);
+            let rebuilt = rebuilt_segments(earlier);
             suspects.retain(|suspect| {
-                let was_rebuilt = suspect.log_dir == now.path
+                let was_rebuilt = suspect.log_dir == current.path
                     && rebuilt.contains(&(suspect.log.dir_name.as_str(), suspect.offsets.start));
                 !was_rebuilt || suspect.suspicion == Suspicion::Malformed || suspect.has_changed(storage, marked_at)
             });
@@ -317,14 +321,13 @@ fn served_logs(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPl
     })
 }
 
-/// Returns the files of one kind, by their offsets.
 fn files_of(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, &FileStamp> {
     let files = log.stamps.iter().filter(|stamp| stamp.name.ends_with(kind.suffix()));
     files.filter_map(|stamp| Some((leading_offset(&stamp.name)?, stamp))).collect()
 }
 
 /// Returns the segments that startup does not read, with their notes. It reads no file.
-fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &NotesByLogDir<'_>) -> Vec<Suspect<'a>> {
+fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, dir_notes: &NotesByLogDir<'_>) -> Vec<Suspect<'a>> {
     let [files, offset_indexes, txn_indexes] =
         [FileKind::Log, FileKind::Index, FileKind::TxnIndex].map(|kind| files_of(log, kind));
     let txn_index_len = |number: usize| Some(txn_indexes.get(&log.segments.get(number)?.base_offset)?.len);
@@ -345,12 +348,13 @@ fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Note
             segment: file,
             offset_index: offset_indexes.get(&base).copied(),
             txn_index,
-            suspicion: txn_index.map_or(Suspicion::Missing(Reverse(neighbor.unwrap_or(0))), |_| Suspicion::Short),
+            suspicion: txn_index.map_or(Suspicion::Missing(Reverse(neighbor.unwrap_or(0))), |_| Suspicion::MayBeShort),
             extent: ReadExtent::Nothing,
             is_budgeted: false,
             note: AbortNote::default(),
         };
-        suspect.note = memory.get(log_dir).and_then(|notes| notes.0.get(&suspect.key())).copied().unwrap_or_default();
+        suspect.note =
+            dir_notes.get(log_dir).and_then(|notes| notes.0.get(&suspect.note_key())).copied().unwrap_or_default();
         suspects.push(suspect);
     }
     suspects
@@ -360,31 +364,31 @@ fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Note
 fn find_suspects<'a>(
     storage: &dyn Storage,
     plan: &'a RecoveryPlan,
-    memory: &NotesByLogDir<'_>,
+    dir_notes: &NotesByLogDir<'_>,
     may_have_transactions: bool,
 ) -> Vec<Suspect<'a>> {
     let logs: Vec<_> = served_logs(plan).collect();
-    let of_logs = map_while_waiting(&logs, |&(log_dir, log)| {
-        let mut suspects = flushed_segments(log_dir, log, memory);
+    let suspects_by_log = map_parallel_reads(&logs, |&(log_dir, log)| {
+        let mut suspects = flushed_segments(log_dir, log, dir_notes);
         // Kafka writes a snapshot at each roll. Whatever has deleted them all may have deleted the indexes too.
         let lacks_snapshots = log.segments.len() > 1 && files_of(log, FileKind::Snapshot).is_empty();
-        let has_sign = !files_of(log, FileKind::TxnIndex).is_empty()
+        let shows_transactions = !files_of(log, FileKind::TxnIndex).is_empty()
             || may_have_transactions && lacks_snapshots
             || suspects.iter().any(|suspect| suspect.note.last_abort.is_some())
             || !suspects.is_empty() && has_transactional_producer(storage, log_dir, log) == Some(true);
-        if !has_sign && !may_have_transactions {
+        if !shows_transactions && !may_have_transactions {
             return Vec::new();
         }
         for suspect in &mut suspects {
-            if has_sign {
+            if shows_transactions {
                 suspect.inspect_index(storage);
             } else {
-                suspect.suspicion = Suspicion::NoSign;
+                suspect.suspicion = Suspicion::NoTransactionSeen;
             }
         }
         suspects
     });
-    let mut suspects: Vec<_> = of_logs.into_iter().flatten().collect();
+    let mut suspects: Vec<_> = suspects_by_log.into_iter().flatten().collect();
     suspects.order_by_key(|suspect| suspect.suspicion);
     suspects
 }
@@ -430,7 +434,7 @@ impl Suspect<'_> {
     }
 
     /// Returns the key of its note. It changes if the segment does, or if a recovery rebuilds its indexes.
-    fn key(&self) -> String {
+    fn note_key(&self) -> String {
         let FileStamp { inode, len, mtime_ns, .. } = self.segment;
         format!("{inode} {len} {mtime_ns} {}", self.offset_index.map_or(0, |stamp| stamp.mtime_ns))
     }
@@ -451,7 +455,7 @@ impl Suspect<'_> {
 
     /// Returns the result of an earlier comparison of the same index. A missing index that listed an abort earlier is
     /// wrong, because Kafka deletes an index only together with its segment.
-    fn remembered(&self, storage: &dyn Storage) -> Option<IndexComparison> {
+    fn noted_outcome(&self, storage: &dyn Storage) -> Option<IndexComparison> {
         let outcome = match self.note {
             AbortNote { compared: Some((index, outcome)), .. } if index == self.txn_index => outcome,
             AbortNote { last_abort: Some(abort), .. }
@@ -461,11 +465,11 @@ impl Suspect<'_> {
             }
             _ => return None,
         };
-        (outcome != IndexComparison::Wrong || self.is_as_listed()).then_some(outcome)
+        (outcome != IndexComparison::Wrong || self.are_files_unchanged()).then_some(outcome)
     }
 
     /// Checks that a running broker has not replaced or deleted the files, which it does one by one.
-    fn is_as_listed(&self) -> bool {
+    fn are_files_unchanged(&self) -> bool {
         let txn_index = RealStorage.stat(&self.path(FileKind::TxnIndex)).ok().map(|stat| (stat.len, stat.mtime_ns));
         txn_index == self.txn_index
             && RealStorage.stat(&self.path(FileKind::Log)).is_ok_and(|stat| stat.inode == self.segment.inode)
@@ -480,7 +484,7 @@ impl Suspect<'_> {
 
     /// Estimates the bytes of a walk over the headers, if that skips most of the segment. Each batch that starts in
     /// another page has an entry in the offset index.
-    fn header_bytes(&self) -> Option<u64> {
+    fn header_walk_bytes(&self) -> Option<u64> {
         let entries = self.offset_index?.len / offset_index::ENTRY_LEN as u64;
         let bytes = (entries + 1).saturating_mul(PAGE_BYTES);
         (entries > 0 && bytes < self.segment.len / 2).then_some(bytes)
@@ -491,33 +495,33 @@ impl Suspect<'_> {
         match extent {
             ReadExtent::Nothing => 0,
             ReadExtent::End => self.segment.len.clamp(MIN_COST_BYTES, SAMPLE_BYTES),
-            ReadExtent::Whole => self.header_bytes().unwrap_or(self.segment.len).max(MIN_COST_BYTES),
+            ReadExtent::Whole => self.header_walk_bytes().unwrap_or(self.segment.len).max(MIN_COST_BYTES),
         }
     }
 
     /// Reads `extent` of the segment and compares its ABORT markers with the index. Without a read, the note decides.
     fn compare(&self, storage: &dyn Storage, rate_limit: &ReadRateLimiter) -> IndexComparison {
-        let Some(start) = self.start(storage) else {
-            return self.remembered(storage).unwrap_or(IndexComparison::Incomplete);
+        let Some(start) = self.start_position(storage) else {
+            return self.noted_outcome(storage).unwrap_or(IndexComparison::Incomplete);
         };
         match self.is_wrong(storage, start, rate_limit) {
             Ok(false) if start == 0 => IndexComparison::Right,
             Ok(false) => IndexComparison::Incomplete,
-            _ if !self.is_as_listed() => IndexComparison::Incomplete,
+            _ if !self.are_files_unchanged() => IndexComparison::Incomplete,
             Ok(true) => IndexComparison::Wrong,
             Err(outcome) => outcome,
         }
     }
 
-    fn wrong(&self) -> Problem {
-        self.problem(&txn_index_finding(self.offsets.start))
+    fn wrong_index_problem(&self) -> Problem {
+        self.problem(&wrong_txn_index_finding(self.offsets.start))
     }
 
     fn problem(&self, finding: &Finding) -> Problem {
-        Problem::of_finding(finding, Some(self.log_dir)).partition(&self.log.dir_name)
+        Problem::from_finding(finding, Some(self.log_dir)).partition(&self.log.dir_name)
     }
 
-    fn unreadable(&self) -> Problem {
+    fn unreadable_problem(&self) -> Problem {
         let text = format!(
             "A segment of {} is damaged or unreadable, so its transaction index was not checked.",
             self.log.dir_name
@@ -535,7 +539,7 @@ impl Suspect<'_> {
         read_whole(storage, &self.path(FileKind::TxnIndex), limits::PRODUCER_SNAPSHOT.bytes()).ok()
     }
 
-    /// Compares the index with the markers. The error is the outcome of a read that did not reach the end.
+    /// Checks the index against the markers from `start` on. The error is the outcome of a read that ended early.
     fn is_wrong(
         &self,
         storage: &dyn Storage,
@@ -547,7 +551,8 @@ impl Suspect<'_> {
         let bytes = self.read_index(storage).ok_or(IndexComparison::Unreadable)?;
         let stored: Vec<_> = txn_index::decode(&bytes).filter(|abort| compared.contains(&abort.last_offset)).collect();
         let listed = stored.iter().map(|abort| (abort.last_offset, *abort)).collect();
-        Ok(aborts.entries(compared, &listed, &[]) != stored)
+        // `&[]` says that no offsets were dropped, so every entry needs its marker.
+        Ok(aborts.index_entries(compared, &listed, &[]) != stored)
     }
 
     /// Returns the aborted transactions in the part that is read, and the offsets of that part.
@@ -556,62 +561,62 @@ impl Suspect<'_> {
         storage: &dyn Storage,
         start: u64,
         rate_limit: &ReadRateLimiter,
-    ) -> Result<(Aborts, Range<Offset>), IndexComparison> {
+    ) -> Result<(AbortTracker, Range<Offset>), IndexComparison> {
         let len = self.segment.len;
-        let file =
-            SegmentFile::open(storage, &self.path(FileKind::Log), len).or(Err(IndexComparison::Unreadable))?.strict();
-        let header_bytes = if self.extent == ReadExtent::Whole { self.header_bytes() } else { None };
-        let mut file = if header_bytes.is_some() { file.by_pages() } else { file };
-        let mut aborts = Aborts::default();
-        let mut first = None;
-        let mut end = self.offsets.start;
+        let file = SegmentFile::open(storage, &self.path(FileKind::Log), len)
+            .or(Err(IndexComparison::Unreadable))?
+            .failing_at_bad_sectors();
+        let estimated_bytes = if self.extent == ReadExtent::Whole { self.header_walk_bytes() } else { None };
+        let mut file = if estimated_bytes.is_some() { file.with_page_reads() } else { file };
+        let mut aborts = AbortTracker::default();
+        let mut first_offset = None;
+        let mut next_offset = self.offsets.start;
         let mut position = start;
         let mut bytes_read = 0;
-        let mut bytes_paced = 0;
+        let mut bytes_acquired = 0;
         while position < len {
             let header = header_at(&mut file, position).ok_or(IndexComparison::Unreadable)?;
-            let skips_records = header_bytes.is_some() && !header.attributes.is_control();
+            let skips_records = estimated_bytes.is_some() && !header.attributes.is_control();
             let is_valid = if skips_records {
                 header.magic == MAGIC && (HEADER_LEN as u64..=len - position).contains(&header.size())
             } else {
-                valid_at(&mut file, position, len).is_some()
+                valid_header_at(&mut file, position, len).is_some()
             };
-            if !is_valid || header.base_offset < end || header.next_offset() > self.offsets.end {
+            if !is_valid || header.base_offset < next_offset || header.next_offset() > self.offsets.end {
                 return Err(IndexComparison::Unreadable);
             }
-            let mut marker = None;
-            if header.attributes.is_control() && header.size() <= SAMPLE_BYTES {
-                marker =
-                    decode_end_txn_marker(file.read(position, header.size())).or(Err(IndexComparison::Unreadable))?;
-            }
+            let marker = if header.attributes.is_control() && header.size() <= SAMPLE_BYTES {
+                decode_end_txn_marker(file.read(position, header.size())).or(Err(IndexComparison::Unreadable))?
+            } else {
+                None
+            };
             aborts.on_batch(&header, marker);
-            first.get_or_insert(header.base_offset);
-            end = header.next_offset();
+            first_offset.get_or_insert(header.base_offset);
+            next_offset = header.next_offset();
             position += header.size();
             bytes_read += if skips_records { header.size().min(PAGE_BYTES) } else { header.size() };
-            if bytes_read - bytes_paced >= PACED_BYTES {
-                rate_limit.acquire(bytes_read - std::mem::replace(&mut bytes_paced, bytes_read));
+            if bytes_read - bytes_acquired >= RATE_LIMIT_STEP_BYTES {
+                rate_limit.acquire(bytes_read - bytes_acquired);
+                bytes_acquired = bytes_read;
             }
             // The estimate rests on an index, which may lack entries.
-            let is_over_budget = self.is_budgeted && header_bytes.is_some_and(|estimate| bytes_read > 2 * estimate);
+            let is_over_budget = self.is_budgeted && estimated_bytes.is_some_and(|estimate| bytes_read > 2 * estimate);
             if is_over_budget || rate_limit.is_stopped() {
                 return Err(IndexComparison::Incomplete);
             }
         }
-        Ok((aborts, first.ok_or(IndexComparison::Unreadable)?..end))
+        Ok((aborts, first_offset.ok_or(IndexComparison::Unreadable)?..next_offset))
     }
 
     /// Returns the position from which the segment is read, unless it is left out.
-    fn start(&self, storage: &dyn Storage) -> Option<u64> {
+    fn start_position(&self, storage: &dyn Storage) -> Option<u64> {
         if self.extent == ReadExtent::Nothing {
             return None;
         }
         if self.extent == ReadExtent::Whole || self.segment.len <= SAMPLE_BYTES {
             return Some(0);
         }
-        let index = storage.open(&self.path(FileKind::Index)).ok()?;
-        let start =
-            last_position_before(index.as_ref(), index.opened_len().ok()?, self.segment.len - SAMPLE_BYTES).ok()?.0;
+        let start = last_indexed_position(storage, &self.path(FileKind::Log), self.segment.len - SAMPLE_BYTES)?;
         (self.segment.len - start <= MAX_SAMPLE_BYTES).then_some(start)
     }
 }

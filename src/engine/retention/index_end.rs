@@ -1,10 +1,10 @@
-//! Reads the last entry of an index, which may be followed by preallocated zeros.
+//! Looks up entries in offset and time indexes without reading them whole. An index may end in preallocated zeros.
 
 use std::io;
 use std::path::Path;
 
 use crate::disk::{DiskError, ReadAt, Storage};
-use crate::engine::read::dir_facts::read_start;
+use crate::engine::read::dir_facts::read_file_prefix;
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::time_index;
 use crate::terms::{Position, Timestamp, limits};
@@ -17,20 +17,21 @@ pub(super) fn last_time(file: &dyn ReadAt, len: u64) -> io::Result<Option<Timest
     let Some(slot) = (len / entry_len).checked_sub(1) else {
         return Ok(None);
     };
-    Ok(time_entry(file, slot)?.map(|(timestamp, _)| timestamp))
+    Ok(read_time_entry(file, slot)?.map(|(timestamp, _)| timestamp))
 }
 
 /// Returns the relative offset in the last entry of a closed segment's time index, if it can be read.
 pub(crate) fn last_timed_offset(file: &dyn ReadAt) -> Option<i32> {
     let slots = file.opened_len().ok()? / time_index::ENTRY_LEN as u64;
-    let (_, offset) = time_entry(file, slots.checked_sub(1)?).ok()??;
+    let (_, offset) = read_time_entry(file, slots.checked_sub(1)?).ok()??;
     Some(offset)
 }
 
 /// Returns the timestamp of a time index's last non-zero entry.
 pub(in crate::engine) fn last_written_time(file: &dyn ReadAt, len: u64) -> io::Result<Option<Timestamp>> {
     let slots = data_len(file, len) / time_index::ENTRY_LEN as u64;
-    let last = last_written(slots, |slot| Ok(time_entry(file, slot)?.filter(|entry| *entry != (Timestamp(0), 0))))?;
+    let is_written = |entry: &(Timestamp, i32)| *entry != (Timestamp(0), 0);
+    let last = last_matching_entry(slots, |slot| Ok(read_time_entry(file, slot)?.filter(is_written)))?;
     Ok(last.map(|(timestamp, _)| timestamp))
 }
 
@@ -61,7 +62,7 @@ pub(in crate::engine) fn position_before_offset(
 
 fn last_position_where(file: &dyn ReadAt, len: u64, is_before: impl Fn(&OffsetEntry) -> bool) -> io::Result<Position> {
     let slots = data_len(file, len) / offset_index::ENTRY_LEN as u64;
-    let last = last_written(slots, |slot| {
+    let last = last_matching_entry(slots, |slot| {
         let mut bytes = [0; offset_index::ENTRY_LEN];
         file.fill(&mut bytes, slot * offset_index::ENTRY_LEN as u64)?;
         if bytes == [0; offset_index::ENTRY_LEN] {
@@ -75,10 +76,10 @@ fn last_position_where(file: &dyn ReadAt, len: u64, is_before: impl Fn(&OffsetEn
 
 /// Reads an index without its preallocated hole, which takes 10 MiB for each active segment.
 pub(in crate::engine) fn read_index(storage: &dyn Storage, path: &Path) -> Result<Vec<u8>, DiskError> {
-    read_start(storage, path, limits::INDEX.bytes(), data_len)
+    read_file_prefix(storage, path, limits::INDEX.bytes(), data_len)
 }
 
-/// Returns the length of an index without its preallocated hole, in which a search would fill the page cache with zeros.
+/// Returns the length of an index without its preallocated hole. A search there would fill the page cache with zeros.
 fn data_len(file: &dyn ReadAt, len: u64) -> u64 {
     match file.data_end(0) {
         // The last entry can reach into the hole.
@@ -87,24 +88,26 @@ fn data_len(file: &dyn ReadAt, len: u64) -> u64 {
     }
 }
 
-fn time_entry(file: &dyn ReadAt, slot: u64) -> io::Result<Option<(Timestamp, i32)>> {
+fn read_time_entry(file: &dyn ReadAt, slot: u64) -> io::Result<Option<(Timestamp, i32)>> {
     let mut bytes = [0; time_index::ENTRY_LEN];
     let read = file.fill(&mut bytes, slot * time_index::ENTRY_LEN as u64)?;
     let entry = time_index::decode(bytes.get(..read).unwrap_or_default()).next();
     Ok(entry.map(|entry| (entry.timestamp, entry.relative_offset)))
 }
 
-/// Finds the entry in the last used slot by binary search. The used slots precede all unused ones.
-fn last_written<T>(slots: u64, entry: impl Fn(u64) -> io::Result<Option<T>>) -> io::Result<Option<T>> {
+/// Finds the last slot for which `entry` returns a value, by binary search. Such slots must precede all others.
+fn last_matching_entry<T>(slots: u64, entry: impl Fn(u64) -> io::Result<Option<T>>) -> io::Result<Option<T>> {
     let mut low = 0;
     let mut high = slots;
     let mut last = None;
     while low < high {
         // The last slot is tried first, because a trimmed index then takes one read.
         let slot = if high == slots { high - 1 } else { low + (high - low) / 2 };
-        match entry(slot)? {
-            Some(found) => (low, last) = (slot + 1, Some(found)),
-            None => high = slot,
+        if let Some(found) = entry(slot)? {
+            last = Some(found);
+            low = slot + 1;
+        } else {
+            high = slot;
         }
     }
     Ok(last)

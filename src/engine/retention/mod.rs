@@ -17,9 +17,9 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use self::log_facts::{GapCheck, LogContext, PartitionFiles, log_facts};
+use self::log_facts::{FileAccess, GapCheck, LogContext, read_log_facts};
 use crate::disk::{ReadRateLimiter, Storage};
-use crate::engine::job::worker_pool::Volumes;
+use crate::engine::job::worker_pool::VolumeScheduler;
 use crate::engine::planning::discover::distinct_dirs;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::{EngineError, LogDirUse};
@@ -34,14 +34,13 @@ pub(crate) use cleaned_part::{
 };
 pub(crate) use index_end::last_timed_offset;
 pub(super) use index_end::{last_position_before, last_written_time, position_before_offset, read_index, tail_starts};
-pub(crate) use log_facts::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
+pub(crate) use log_facts::{LogEndNeed, RetentionBounds, UNREAD_END, read_log_end, read_segment_time};
 pub(super) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 pub(crate) use open_transactions::read_split_transaction;
 pub(crate) use sampler::{LogDirSampler, SampleRequest};
 pub(crate) use segment_age::AgeCheck;
 pub(super) use segment_age::WrongAge;
 
-/// A predicate on a partition.
 pub(crate) type PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>;
 
 /// The parameters of [`read_retention`].
@@ -51,6 +50,7 @@ pub struct RetentionSpec {
     pub log_dirs: Vec<PathBuf>,
     /// The partitions to read; `None` for all.
     pub selection: Option<BTreeSet<TopicPartition>>,
+    // Whether a broker is running on the log dirs, which limits the read rate.
     pub beside: LogDirUse,
     /// Checks whether this broker is a partition's only in-sync replica and its high watermark therefore equals the log
     /// end offset.
@@ -73,7 +73,6 @@ pub struct RetentionReading {
     pub checkpoints: BTreeMap<PathBuf, CheckpointTimes>,
 }
 
-/// One partition dir to read.
 struct PartitionToRead {
     log_dir: PathBuf,
     dir_name: String,
@@ -95,12 +94,12 @@ pub fn read_retention(
 
 /// Like [`read_retention`], but also returns the modification times of the segments of each partition.
 ///
-/// `frontier` takes a partition and its dir name, and returns how far to read; `None` reads everything.
+/// `limits_of` takes a partition and its dir name. With limits, only the segments that retention can delete are read.
 /// `earlier` has the partitions of an earlier read, whose closed segments need not be opened again.
 pub(crate) fn read_retention_with_times<'a>(
     storage: &dyn Storage,
     spec: &RetentionSpec,
-    frontier: &(dyn Fn(&TopicPartition, &str) -> Option<Frontier<'a>> + Sync),
+    limits_of: &(dyn Fn(&TopicPartition, &str) -> Option<RetentionBounds<'a>> + Sync),
     earlier: &[&LogFacts],
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
@@ -111,15 +110,15 @@ pub(crate) fn read_retention_with_times<'a>(
         match DirFacts::read(storage, path) {
             Ok(facts) => dirs.push(facts),
             Err(error) => {
-                let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error());
+                let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.to_file_error());
                 reading.findings.push((path.clone(), finding));
             }
         }
     }
-    let volumes = Volumes::of(dirs.iter().map(|facts| facts.volume.as_ref()), spec.threads);
+    let volumes = VolumeScheduler::new(dirs.iter().map(|facts| facts.volume.as_ref()), spec.threads);
     let mut targets = Vec::new();
     for (index, facts) in dirs.iter().enumerate() {
-        targets.extend(targets_of(spec, facts).map(|target| (index, target)));
+        targets.extend(partitions_to_read(spec, facts).map(|target| (index, target)));
         let findings = facts.findings.iter().cloned();
         reading.findings.extend(findings.map(|finding| (facts.path.clone(), finding)));
         let times = CheckpointTimes {
@@ -133,33 +132,36 @@ pub(crate) fn read_retention_with_times<'a>(
     let is_live = spec.beside != LogDirUse::NoBroker;
     let pace = match spec.beside {
         LogDirUse::NoBroker => ReadRateLimiter::unlimited(),
-        LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
+        LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::with_rate(bytes_per_second),
     };
-    let files = PartitionFiles { storage, pace: &pace, is_live, is_wanted };
+    let access = FileAccess { storage, pace: &pace, is_live, is_wanted };
     let earlier: HashMap<_, _> = earlier.iter().map(|log| ((&log.log_dir, &log.dir_name), *log)).collect();
-    let results = volumes.map_logs(&targets, |_, target| {
+    let results = volumes.map_partitions(&targets, |_, target| {
         if !is_wanted() {
             return Err(EngineError::Cancelled);
         }
-        let PartitionToRead { log_dir: dir, dir_name: name, context } = target;
-        Ok(storage.list(&dir.join(name)).map(|listed| {
+        let PartitionToRead { log_dir, dir_name, context } = target;
+        Ok(storage.list(&log_dir.join(dir_name)).map(|listed| {
             let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
-            let frontier = frontier(&context.topic_partition, name);
-            let earlier = earlier.get(&(dir, name)).copied();
-            (log_facts(&files, dir, name, &listed, context.clone(), frontier, earlier), newest.map(Timestamp::from_ns))
+            let limits = limits_of(&context.topic_partition, dir_name);
+            let earlier = earlier.get(&(log_dir, dir_name)).copied();
+            (
+                read_log_facts(&access, log_dir, dir_name, &listed, context.clone(), limits, earlier),
+                newest.map(Timestamp::from_ns),
+            )
         }))
     })?;
     for ((_, target), result) in targets.iter().zip(results) {
         match result {
-            Ok(((log, written), newest)) => {
+            Ok(((log, segment_write_times), newest)) => {
                 reading.newest_write = reading.newest_write.max(newest);
                 reading.logs.push(log);
-                write_times.push(written);
+                write_times.push(segment_write_times);
             }
             // A running broker may have deleted or moved the partition.
             Err(error) if is_live && error.is_not_found() => {}
             Err(error) => {
-                let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error.file_error());
+                let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error.to_file_error());
                 reading.findings.push((target.log_dir.clone(), finding.file(&target.dir_name)));
             }
         }
@@ -168,36 +170,39 @@ pub(crate) fn read_retention_with_times<'a>(
 }
 
 /// Returns the directories that Kafka's retention visits: current and future logs, but not deleted or stray ones.
-fn targets_of<'a>(spec: &'a RetentionSpec, facts: &'a DirFacts) -> impl Iterator<Item = PartitionToRead> + 'a {
+fn partitions_to_read<'a>(spec: &'a RetentionSpec, facts: &'a DirFacts) -> impl Iterator<Item = PartitionToRead> + 'a {
     facts.listing.sub_dirs().filter_map(move |sub_dir| {
         let (partition, role) = match &sub_dir.parsed {
             DirName::Normal(partition) => (partition, LogRole::Current),
             DirName::Future(partition) => (partition, LogRole::Future),
             _ => return None,
         };
-        let selected = spec.selection.as_ref().is_none_or(|selection| selection.contains(partition));
-        if !selected || sub_dir.parsed.is_cluster_metadata() || !sub_dir.is_utf8 {
+        let is_selected = spec.selection.as_ref().is_none_or(|selection| selection.contains(partition));
+        if !is_selected || sub_dir.parsed.is_cluster_metadata() || !sub_dir.is_utf8 {
             return None;
         }
         Some(PartitionToRead {
             log_dir: facts.path.clone(),
             dir_name: sub_dir.name.clone(),
-            context: context_of(spec, facts, partition, role),
+            context: log_context(spec, facts, partition, role),
         })
     })
 }
 
 /// Collects a partition's inputs from the checkpoints and the metadata.
-fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition, role: LogRole) -> LogContext {
-    let point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
+fn log_context(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition, role: LogRole) -> LogContext {
+    let recovery_point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
     let is_compacted = (spec.is_compacted)(partition);
     let cleaner_offset = facts.cleaner_offsets.get(partition);
-    let gaps = match spec.beside {
-        _ if is_compacted || cleaner_offset.is_some() => GapCheck::Unread,
+    let may_be_compacted = is_compacted || cleaner_offset.is_some();
+    // Offsets that are missing between two segments mean lost records, unless compaction has removed them. `Suspects`
+    // checks only the segments that span too many offsets for their size.
+    let gap_check = match (&spec.selection, spec.beside) {
+        _ if may_be_compacted => GapCheck::Off,
+        (Some(_), _) => GapCheck::All,
+        (None, LogDirUse::NoBroker) => GapCheck::Suspects,
         // When inspecting all partitions of a running broker, read no batch of a closed segment.
-        LogDirUse::LiveBroker { .. } if spec.selection.is_none() => GapCheck::Unread,
-        _ if spec.selection.is_some() => GapCheck::All,
-        _ => GapCheck::Suspects,
+        (None, LogDirUse::LiveBroker { .. }) => GapCheck::Off,
     };
     LogContext {
         topic_partition: partition.clone(),
@@ -206,12 +211,13 @@ fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition
         high_watermark: facts.high_watermarks.get(partition),
         cleaner_offset,
         cleaner_written_at: written_at(facts, CLEANER_CHECKPOINT),
-        recovered_from: (facts.stop == StopState::Unclean).then_some(point),
+        recovered_from: (facts.stop_state == StopState::Unclean).then_some(recovery_point),
         is_sole_in_sync: (spec.is_sole_in_sync)(partition),
         is_compacted,
+        // Finding the transactions that began after the newest producer snapshot reads every batch header there.
         finds_new_transactions: spec.selection.is_some() && spec.beside == LogDirUse::NoBroker,
         is_selected: spec.selection.is_some(),
-        gaps,
+        gap_check,
     }
 }
 

@@ -6,21 +6,22 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 
 use super::index_end::last_timed_offset;
 use super::log_facts::{
-    FilesOfSegment, GapCheck, LogFactsReader, MAX_WALK_BYTES, PartitionFiles, TimestampMethod, TooFar, group,
+    FileAccess, FilesOfSegment, GapCheck, LogFactsReader, MAX_WALK_BYTES, TailTooLong, TimestampMethod,
+    group_by_segment,
 };
 use crate::disk::{DiskEntryKind, ListedEntry, ReadRateLimiter, Storage};
-use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, is_gap_named, leftovers};
+use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, is_gap_referenced, orphan_index_bases};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::offset_index;
-use crate::log::{GapSearch, OffsetGap, SegmentContext, gap_suspects};
+use crate::log::{GapSearch, OffsetGap, SegmentContext, segments_before_gaps};
 use crate::terms::Offset;
 
-/// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size, or
-/// that files of a missing segment follow. Use [`compacted_gaps`] on a compacted log, and neither while a broker writes to it. Once
-/// `is_wanted` returns `false`, the remaining segments count as unread.
+/// Finds the gaps after a partition's suspect segments. Use [`compacted_gaps`] on a compacted log, and neither while a
+/// broker writes to it. Once `is_wanted` returns `false`, the remaining segments count as unread.
 pub(in crate::engine) fn offset_gaps(
     storage: &dyn Storage,
     dir: &Path,
@@ -39,14 +40,14 @@ pub(super) fn without_compaction_gaps(
     mut search: GapSearch,
 ) -> GapSearch {
     if !search.gaps.is_empty() {
-        let segments = sizes(&group(listed).0);
-        let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
-        search.gaps.retain(|gap| !is_compaction_gap(storage, dir, &segments, &left, gap.from));
+        let segments = sizes(&group_by_segment(listed).0);
+        let lost_bases = lost_segment_bases(listed);
+        search.gaps.retain(|gap| !is_compaction_gap(storage, dir, &segments, &lost_bases, gap.from));
     }
     search
 }
 
-/// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
+/// Returns the gap before the first segment, which is the only one that a listing alone can prove.
 pub(in crate::engine) fn listed_gaps(listed: &[ListedEntry]) -> GapSearch {
     let gaps = match gap_at_start(listed) {
         Some(gap) if !listed.iter().any(is_swap) => vec![gap],
@@ -57,15 +58,15 @@ pub(in crate::engine) fn listed_gaps(listed: &[ListedEntry]) -> GapSearch {
 
 /// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.
 pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, listed: &[ListedEntry]) -> bool {
-    let (groups, _) = group(listed);
-    let sizes = sizes(&groups);
-    let reaches_next = |number: usize| -> Option<bool> {
-        let (base, len) = *sizes.get(number)?;
-        let (next, _) = *sizes.get(number + 1)?;
+    let (segment_files, _) = group_by_segment(listed);
+    let sizes = sizes(&segment_files);
+    let reaches_next = |at: usize| -> Option<bool> {
+        let (base, len) = *sizes.get(at)?;
+        let (next, _) = *sizes.get(at + 1)?;
         let open = |kind| storage.open(&dir.join(segment_file_name(base, kind))).ok();
-        let last = i128::from(next.0) - i128::from(base.0) - 1;
-        let timed = open(FileKind::TimeIndex).and_then(|file| last_timed_offset(file.as_ref()));
-        if timed.map(i128::from) == Some(last) {
+        let expected_last = i128::from(next.0) - i128::from(base.0) - 1;
+        let last_in_time_index = open(FileKind::TimeIndex).and_then(|file| last_timed_offset(file.as_ref()));
+        if last_in_time_index.map(i128::from) == Some(expected_last) {
             return Some(true);
         }
         let index = open(FileKind::Index)?;
@@ -75,18 +76,25 @@ pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, li
         let entry = offset_index::decode(&bytes).next()?;
         let offset = i128::from(entry.relative_offset);
         let position = i128::from(entry.position);
-        // The bytes after the entry may hold twice as many offsets as the same number of bytes before it.
-        Some(position > 0 && (last - offset) * position <= 2 * (i128::from(len) - position) * offset)
+        // The segment counts as complete if the bytes after the entry need at most twice the offsets per byte of those
+        // before it to reach `expected_last`. The two ratios are cross-multiplied.
+        Some(position > 0 && (expected_last - offset) * position <= 2 * (i128::from(len) - position) * offset)
     };
-    let mut suspects = with_orphans(listed, &groups).chain(gap_suspects(&sizes));
-    suspects.any(|number| reaches_next(number) != Some(true))
+    let mut suspects = with_orphan_files(listed, &segment_files).chain(segments_before_gaps(&sizes));
+    suspects.any(|at| reaches_next(at) != Some(true))
 }
 
 /// Returns the base offset and the length of each segment.
-fn sizes(groups: &[FilesOfSegment]) -> Vec<(Offset, u64)> {
-    groups.iter().map(|files| (files.base_offset, files.log.len)).collect()
+fn sizes(segment_files: &[FilesOfSegment]) -> Vec<(Offset, u64)> {
+    segment_files.iter().map(|files| (files.base_offset, files.log.len)).collect()
 }
 
+/// Returns the base offsets of the segments of which only an index with entries is left.
+fn lost_segment_bases(listed: &[ListedEntry]) -> Arc<[Offset]> {
+    orphan_index_bases(listed.iter().map(|file| (&*file.name, file.stat.len)))
+}
+
+/// Checks for a `.swap` file. Kafka has then not finished replacing segments, so a gap proves no loss.
 fn is_swap(file: &ListedEntry) -> bool {
     matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. })
 }
@@ -97,30 +105,27 @@ fn suspect_gaps(
     listed: &[ListedEntry],
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> GapSearch {
-    let pace = ReadRateLimiter::unlimited();
-    let files = PartitionFiles { storage, pace: &pace, is_live: false, is_wanted };
-    let (groups, _) = group(listed);
-    find_gaps(&mut LogFactsReader::new(&files, dir), listed, &groups, GapCheck::Suspects)
+    let access = FileAccess { storage, pace: &ReadRateLimiter::unlimited(), is_live: false, is_wanted };
+    let (segment_files, _) = group_by_segment(listed);
+    find_gaps(&mut LogFactsReader::new(&access, dir), listed, &segment_files, GapCheck::Suspects)
 }
 
-/// Finds the gaps between the segments of a compacted log that its cleaner, which has reached `dirty_from`, did not make.
+/// Finds the gaps in a compacted log that its cleaner, which has reached `dirty_from`, did not make.
 ///
-/// Only a segment that is followed by a gap and by some sign of a loss is read.
+/// A gap counts if it is before the first segment, or if an index has one of its offsets. From `dirty_from` on, it also
+/// counts if the batches of the segment before it (at `gap.after`) show a loss, such as a missing transaction marker.
 pub(in crate::engine) fn compacted_gaps(
     storage: &dyn Storage,
     dir: &Path,
     listed: &[ListedEntry],
     dirty_from: Offset,
 ) -> GapSearch {
-    let log = SegmentContext {
-        dirty_from: Some(dirty_from),
-        leftovers: leftovers(listed.iter().map(|file| (&*file.name, file.stat.len))),
-        ..SegmentContext::default()
-    };
-    let (groups, _) = group(listed);
+    let orphan_index_bases = lost_segment_bases(listed);
+    let log = SegmentContext { dirty_from: Some(dirty_from), orphan_index_bases, ..SegmentContext::default() };
+    let (segment_files, _) = group_by_segment(listed);
     let with_len = |base: Offset| {
-        let at = groups.binary_search_by_key(&base, |files| files.base_offset);
-        (base, at.ok().and_then(|at| groups.get(at)).map_or(0, |files| files.log.len))
+        let at = segment_files.binary_search_by_key(&base, |files| files.base_offset);
+        (base, at.ok().and_then(|at| segment_files.get(at)).map_or(0, |files| files.log.len))
     };
     if listed.iter().any(is_swap) {
         return GapSearch::default();
@@ -128,27 +133,28 @@ pub(in crate::engine) fn compacted_gaps(
     let mut gaps = suspect_gaps(storage, dir, listed, &|| true).gaps;
     gaps.retain(|gap| {
         let segments = [gap.after, gap.to].map(with_len);
-        gap.after == gap.from
-            || is_gap_named(storage, dir, &segments, &log, gap.from)
+        let is_before_first_segment = gap.after == gap.from;
+        is_before_first_segment
+            || is_gap_referenced(storage, dir, &segments, &log, gap.from)
             || gap.to >= dirty_from && has_lost_end(storage, dir, segments, &log)
     });
     GapSearch { gaps, unread: 0 }
 }
 
-/// Returns the closed segments that have an index or a producer snapshot of another offset in their range. Kafka writes
-/// these files at the base offset of each segment, so they can be what is left of a missing one.
-fn with_orphans(listed: &[ListedEntry], groups: &[FilesOfSegment]) -> impl Iterator<Item = usize> {
+/// Returns where in `segment_files` the closed segments are that have an index or a snapshot of another offset in their
+/// range. Kafka writes these files at the base offset of each segment, so they can be what is left of a missing one.
+fn with_orphan_files(listed: &[ListedEntry], segment_files: &[FilesOfSegment]) -> impl Iterator<Item = usize> {
     listed.iter().filter_map(|entry| {
         let PartitionFile::Segment { offset, .. } = PartitionFile::parse(&entry.name) else {
             return None;
         };
-        let next = groups.binary_search_by_key(&offset, |files| files.base_offset);
-        next.err().filter(|index| *index < groups.len())?.checked_sub(1)
+        let next = segment_files.binary_search_by_key(&offset, |files| files.base_offset).err()?;
+        if next < segment_files.len() { next.checked_sub(1) } else { None }
     })
 }
 
-/// Returns the gap before the first segment, if an index with entries is all that is left of an earlier one. When Kafka
-/// deletes a segment, it renames the indexes with it, and an interrupted deletion leaves a renamed file.
+/// Returns the gap before the first segment, if an index with entries is all that is left of an earlier one. A deletion
+/// by Kafka does not look like that, even if it is interrupted, because it leaves renamed files.
 fn gap_at_start(listed: &[ListedEntry]) -> Option<OffsetGap> {
     let mut first_log = None;
     let mut first_index = Offset(i64::MAX);
@@ -164,8 +170,7 @@ fn gap_at_start(listed: &[ListedEntry]) -> Option<OffsetGap> {
         }
     }
     let to = first_log.filter(|base| first_index < *base)?;
-    let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
-    let from = *left.first().filter(|offset| **offset < to)?;
+    let from = lost_segment_bases(listed).first().copied().filter(|offset| *offset < to)?;
     Some(OffsetGap { after: from, from, to })
 }
 
@@ -174,35 +179,38 @@ fn gap_at_start(listed: &[ListedEntry]) -> Option<OffsetGap> {
 pub(super) fn find_gaps(
     reader: &mut LogFactsReader<'_>,
     listed: &[ListedEntry],
-    groups: &[FilesOfSegment],
-    which: GapCheck,
+    segment_files: &[FilesOfSegment],
+    check: GapCheck,
 ) -> GapSearch {
-    let numbers: BTreeSet<usize> = match which {
-        GapCheck::Unread => return GapSearch::default(),
-        GapCheck::Suspects => with_orphans(listed, groups).chain(gap_suspects(&sizes(groups))).collect(),
-        GapCheck::All => (0..groups.len().saturating_sub(1)).collect(),
+    let to_check: BTreeSet<usize> = match check {
+        GapCheck::Off => return GapSearch::default(),
+        GapCheck::Suspects => {
+            with_orphan_files(listed, segment_files).chain(segments_before_gaps(&sizes(segment_files))).collect()
+        }
+        GapCheck::All => (0..segment_files.len().saturating_sub(1)).collect(),
     };
     let mut search = GapSearch::default();
     search.gaps.extend(gap_at_start(listed));
-    for number in numbers {
-        let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
+    for at in to_check {
+        let (Some(files), Some(next)) = (segment_files.get(at), segment_files.get(at + 1)) else {
             continue;
         };
-        let tail = if (reader.files.is_wanted)() {
-            reader.tail_within(group, TimestampMethod::Tail, MAX_WALK_BYTES)
+        let tail = if (reader.access.is_wanted)() {
+            reader.walk_tail_within(files, TimestampMethod::Tail, MAX_WALK_BYTES)
         } else {
-            Err(TooFar)
+            Err(TailTooLong)
         };
         let Ok(tail) = tail else {
             search.unread += 1;
             continue;
         };
-        let Some((tail, from)) = tail.and_then(|tail| Some((tail, tail.next_offset?))) else {
-            continue;
-        };
         // A corrupt or torn segment is reported by recovery instead.
-        if tail.end.0 == group.log.len && from < next.base_offset {
-            search.gaps.push(OffsetGap { after: group.base_offset, from, to: next.base_offset });
+        if let Some(tail) = tail
+            && let Some(from) = tail.next_offset
+            && tail.end.0 == files.log.len
+            && from < next.base_offset
+        {
+            search.gaps.push(OffsetGap { after: files.base_offset, from, to: next.base_offset });
         }
     }
     search

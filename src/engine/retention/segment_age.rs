@@ -4,7 +4,7 @@
 //! modification time. The batches are read only if these two disagree, or if the index has an impossible size.
 
 use super::index_end::last_position_before;
-use super::log_facts::{FilesOfSegment, Frontier, LogFactsReader, TimestampMethod, UNREAD};
+use super::log_facts::{FilesOfSegment, LogFactsReader, RetentionBounds, TimestampMethod, UNREAD_TIME};
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::read::segment_file::SegmentFile;
 use crate::format::file_name::{FileKind, segment_file_name};
@@ -19,7 +19,7 @@ const CLOCK_SKEW_MS: i64 = 3_600_000;
 /// A time index that ends at most this many ms too early is not worth a repair.
 const HARMLESS_MS: i64 = 500;
 /// Reading a segment of this many bytes costs less than looking up its end in the offset index.
-const SMALL_SEGMENT: u64 = 64 << 10;
+const SMALL_SEGMENT_BYTES: u64 = 64 << 10;
 /// The size of a time index that was never trimmed, with the default `segment.index.bytes`.
 const PREALLOCATED_LEN: u64 = 10_485_756;
 
@@ -44,7 +44,7 @@ pub(in crate::engine) struct WrongAge {
 
 impl WrongAge {
     /// Compares the timestamp that Kafka takes from `source` with that of the `newest` record.
-    pub(in crate::engine) fn of(assumed: Timestamp, source: TimeSource, newest: Timestamp) -> Option<Self> {
+    pub(in crate::engine) fn detect(assumed: Timestamp, source: TimeSource, newest: Timestamp) -> Option<Self> {
         let tolerance = if source == TimeSource::FileTime { CLOCK_SKEW_MS } else { HARMLESS_MS };
         (newest.0.saturating_sub(assumed.0) > tolerance).then_some(Self { assumed, source, newest })
     }
@@ -71,46 +71,46 @@ impl WrongAge {
 
 impl LogFactsReader<'_> {
     /// Reads the batches of each segment whose timestamp looks wrong, and adds a finding or corrects `segments`, as
-    /// `frontier.ages` says. `frontier` has the retention limits. Segments that startup recovers, or that retention
-    /// deletes at any age, are left out.
+    /// `limits.age_check` says. Segments that startup recovers, or that retention deletes at any age, are left out.
     pub(super) fn check_ages(
         &mut self,
-        frontier: Frontier<'_>,
-        groups: &[FilesOfSegment],
+        limits: RetentionBounds<'_>,
+        segment_files: &[FilesOfSegment],
         segments: &mut [SegmentFacts],
         recovered_from: Option<Offset>,
     ) {
         let mut bytes_after: u128 = segments.iter().map(|segment| u128::from(segment.bytes)).sum();
         let mut is_deleted = true;
-        for (number, (group, segment)) in groups.iter().zip(segments).enumerate() {
-            let next = groups.get(number + 1).map(|next| next.base_offset);
+        for (index, (files, segment)) in segment_files.iter().zip(segments).enumerate() {
+            let next = segment_files.get(index + 1).map(|next| next.base_offset);
             bytes_after -= u128::from(segment.bytes);
-            if frontier.deletes_at_any_age(bytes_after, next) {
+            if limits.deletes_at_any_age(bytes_after, next) {
                 continue;
             }
+            // Retention reaches a segment only if it deletes all earlier ones.
             let is_reached = is_deleted;
-            is_deleted &= frontier.has_expired(segment.largest_timestamp);
-            if !is_deleted && frontier.ages != AgeCheck::ReportSuspects {
+            is_deleted &= limits.has_expired(segment.largest_timestamp);
+            if !is_deleted && limits.age_check != AgeCheck::ReportSuspects {
                 return;
             }
-            let is_trusted = TimestampMethod::of(group, next, recovered_from) == TimestampMethod::TimeIndex
-                && !frontier.is_recovered(group);
-            let is_suspect = has_impossible_size(group) || is_reached && is_doubtful(frontier, group, segment);
-            if !is_trusted || !is_suspect || segment.bytes == 0 {
+            let kafka_trusts_index = TimestampMethod::choose(files, next, recovered_from) == TimestampMethod::TimeIndex
+                && !limits.is_recovered(files);
+            let is_suspect = has_impossible_size(files) || is_reached && mtime_disagrees(limits, files, segment);
+            if !kafka_trusts_index || !is_suspect || segment.bytes == 0 {
                 continue;
             }
-            match self.wrong_age(frontier, group, *segment) {
+            match self.find_wrong_age(limits, files, *segment) {
                 Ok(None) => {}
-                Ok(Some(wrong)) if frontier.ages == AgeCheck::Correct => {
+                Ok(Some(wrong)) if limits.age_check == AgeCheck::Correct => {
                     segment.largest_timestamp = wrong.newest;
                     segment.time_source = TimeSource::Batches;
                 }
                 Ok(Some(wrong)) => {
                     let severity = if is_deleted { Severity::Loss } else { Severity::Warning };
-                    self.findings.push(wrong.finding(group.base_offset, severity));
+                    self.findings.push(wrong.finding(files.base_offset, severity));
                 }
                 Err(error) => {
-                    self.unreadable::<()>(&self.path(group.base_offset, FileKind::Log), &error);
+                    self.report_unreadable::<()>(&self.path(files.base_offset, FileKind::Log), &error);
                 }
             }
         }
@@ -118,58 +118,61 @@ impl LogFactsReader<'_> {
 
     /// Reads a segment's batches, and returns the mismatch if a record is newer than Kafka assumes. Returns `None` also
     /// if the records have expired as well, because the wrong timestamp then does no harm.
-    fn wrong_age(
+    fn find_wrong_age(
         &mut self,
-        frontier: Frontier<'_>,
-        group: &FilesOfSegment,
+        limits: RetentionBounds<'_>,
+        files: &FilesOfSegment,
         mut segment: SegmentFacts,
     ) -> Result<Option<WrongAge>, DiskError> {
-        if segment.largest_timestamp == UNREAD {
-            segment = self.segment(group, TimestampMethod::TimeIndex, None);
+        // `UNREAD_TIME` is a placeholder for a segment whose time index was not read yet.
+        if segment.largest_timestamp == UNREAD_TIME {
+            segment = self.segment_facts(files, TimestampMethod::TimeIndex, None);
         }
         // The last batch headers are enough to show that a segment is healthy. Whole batches are read only to confirm a
-        // mismatch by their checksums.
-        if segment.bytes > SMALL_SEGMENT {
-            let tail = self.tail(group, TimestampMethod::Tail);
-            if tail
-                .is_none_or(|tail| tail.end.0 == segment.bytes && tail.largest_timestamp <= segment.largest_timestamp)
-            {
+        // mismatch by their checksums. A `tail` that is unreadable, or too long to read, shows no mismatch.
+        if segment.bytes > SMALL_SEGMENT_BYTES {
+            let tail = self.walk_tail(files, TimestampMethod::Tail);
+            let ends_at_segment_end = tail.is_some_and(|tail| tail.end.0 == segment.bytes);
+            let has_newer_batch = tail.is_some_and(|tail| tail.largest_timestamp > segment.largest_timestamp);
+            if tail.is_none() || ends_at_segment_end && !has_newer_batch {
                 return Ok(None);
             }
         }
         let start = self.last_indexed_position(&segment)?;
-        let mut newest = self.newest_from(&segment, start)?;
-        // Timestamps need not rise. Once the index is proved wrong, any batch can be the newest.
+        let mut newest = self.newest_timestamp_from(&segment, start)?;
+        // Timestamps need not rise, so with a wrong index any batch can be the newest. The whole segment is read if its
+        // last batches have expired but its modification time has not.
         let is_index_wrong = newest > segment.largest_timestamp;
-        if is_index_wrong && start > 0 && frontier.has_expired(newest) && !frontier.has_expired(group.written_at()) {
-            newest = self.newest_from(&segment, 0)?;
+        let may_have_unexpired_batch = limits.has_expired(newest) && !limits.has_expired(files.written_at());
+        if is_index_wrong && start > 0 && may_have_unexpired_batch {
+            newest = self.newest_timestamp_from(&segment, 0)?;
         }
-        if frontier.has_expired(newest) {
+        if limits.has_expired(newest) {
             return Ok(None);
         }
-        Ok(WrongAge::of(segment.largest_timestamp, segment.time_source, newest))
+        Ok(WrongAge::detect(segment.largest_timestamp, segment.time_source, newest))
     }
 
     fn last_indexed_position(&self, segment: &SegmentFacts) -> Result<u64, DiskError> {
-        if segment.bytes <= SMALL_SEGMENT {
+        if segment.bytes <= SMALL_SEGMENT_BYTES {
             return Ok(0);
         }
         let path = self.path(segment.base_offset, FileKind::Index);
-        let index = self.files.storage.open(&path)?;
+        let index = self.access.storage.open(&path)?;
         let position = index.opened_len().and_then(|len| last_position_before(index.as_ref(), len, segment.bytes));
         position.map(|position| position.0).map_err(|error| DiskError::new(DiskAction::Read, &path, error))
     }
 
     /// Returns the largest timestamp of the valid batches from the position `start` on.
-    fn newest_from(&self, segment: &SegmentFacts, start: u64) -> Result<Timestamp, DiskError> {
+    fn newest_timestamp_from(&self, segment: &SegmentFacts, start: u64) -> Result<Timestamp, DiskError> {
         let path = self.path(segment.base_offset, FileKind::Log);
-        let mut file = SegmentFile::open(self.files.storage, &path, segment.bytes)?.strict();
+        let mut file = SegmentFile::open(self.access.storage, &path, segment.bytes)?.failing_at_bad_sectors();
         let context =
             SegmentContext { base_offset: segment.base_offset, len: segment.bytes, ..SegmentContext::default() };
         let mut walk = BatchWalk::new(&context);
         walk.seek(start);
         let mut newest = None;
-        while (self.files.is_wanted)()
+        while (self.access.is_wanted)()
             && let Some(found) = walk.next(&mut file)
         {
             newest = newest.max(match found {
@@ -180,27 +183,29 @@ impl LogFactsReader<'_> {
                 SegmentPart::Damaged(_) => None,
             });
         }
-        file.check()?;
+        file.check_reads()?;
         match newest {
             // The offset index is wrong too, or the last batch is damaged.
-            None if start > 0 => self.newest_from(segment, 0),
+            None if start > 0 => self.newest_timestamp_from(segment, 0),
             _ => Ok(newest.unwrap_or(Timestamp::NONE)),
         }
     }
 }
 
-/// Checks whether the modification time of a segment fails to confirm the timestamp that Kafka uses.
-fn is_doubtful(frontier: Frontier<'_>, group: &FilesOfSegment, segment: &SegmentFacts) -> bool {
+/// Checks whether the modification time of a segment fails to confirm the timestamp that Kafka uses. An expired
+/// timestamp is unconfirmed if it is 0 (from an index that ends in zeros), if it is the modification time itself, or if
+/// the modification time has not expired.
+fn mtime_disagrees(limits: RetentionBounds<'_>, files: &FilesOfSegment, segment: &SegmentFacts) -> bool {
     let assumed = segment.largest_timestamp;
-    if !frontier.has_expired(assumed) {
-        return group.written_at().0.saturating_sub(assumed.0) > CLOCK_SKEW_MS;
+    if !limits.has_expired(assumed) {
+        return files.written_at().0.saturating_sub(assumed.0) > CLOCK_SKEW_MS;
     }
-    assumed == Timestamp(0) || segment.time_source == TimeSource::FileTime || !frontier.has_expired(group.written_at())
+    assumed == Timestamp(0) || segment.time_source == TimeSource::FileTime || !limits.has_expired(files.written_at())
 }
 
 /// Checks whether a time index was cut inside an entry, or was not trimmed.
-fn has_impossible_size(group: &FilesOfSegment) -> bool {
-    let Some(index) = group.time_index else { return false };
+fn has_impossible_size(files: &FilesOfSegment) -> bool {
+    let Some(index) = files.time_index else { return false };
     let is_torn = !index.len.is_multiple_of(time_index::ENTRY_LEN as u64);
-    is_torn || index.len > group.log.len || index.len == PREALLOCATED_LEN
+    is_torn || index.len > files.log.len || index.len == PREALLOCATED_LEN
 }

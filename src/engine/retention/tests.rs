@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::log_facts::{GapCheck, LogContext, MAX_WALK_BYTES, PartitionFiles, log_facts};
+use super::log_facts::{FileAccess, GapCheck, LogContext, MAX_WALK_BYTES, read_log_facts};
 use crate::disk::{ListedEntry, ReadRateLimiter, ReadTally, RealStorage, Storage as _, files};
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
@@ -50,7 +50,7 @@ impl Partition {
         let entry = |number| OffsetEntry { relative_offset: 10 * number + 9, position: number << 16 };
         let index = offset_index::encode(&numbers.skip(1).map(entry).collect::<Vec<_>>());
         files::write(&self.path(FileKind::Index), index).unwrap();
-        files::edit(&self.path(FileKind::Index)).unwrap().set_len(10 << 20).unwrap();
+        files::open_read_write(&self.path(FileKind::Index)).unwrap().set_len(10 << 20).unwrap();
     }
 
     /// Adds the snapshot of a roll, with a transaction whose last write was `idle` before it.
@@ -68,7 +68,7 @@ impl Partition {
         let path = self.path(FileKind::Snapshot);
         files::write(&path, producer_snapshot::encode(&[entry])).unwrap();
         let written: SystemTime = UNIX_EPOCH + WRITTEN;
-        files::edit(&path).unwrap().set_modified(written).unwrap();
+        files::open_read_write(&path).unwrap().set_modified(written).unwrap();
     }
 
     fn list(&self) -> Vec<ListedEntry> {
@@ -80,7 +80,7 @@ impl Partition {
         let stat = fs::metadata(self.path(FileKind::Log)).unwrap();
         let tally = ReadTally::begin(stat.dev(), stat.ino(), stat.len());
         let pace = ReadRateLimiter::unlimited();
-        let log_files = PartitionFiles { storage: &RealStorage, pace: &pace, is_live: true, is_wanted: &|| true };
+        let log_files = FileAccess { storage: &RealStorage, pace: &pace, is_live: true, is_wanted: &|| true };
         let context = LogContext {
             topic_partition: TopicPartition::new("t", 0),
             role: LogRole::Current,
@@ -93,9 +93,9 @@ impl Partition {
             is_compacted: false,
             finds_new_transactions: false,
             is_selected: false,
-            gaps: GapCheck::Unread,
+            gap_check: GapCheck::Off,
         };
-        let (facts, _) = log_facts(&log_files, self.0.path(), "t-0", listed, context, None, earlier);
+        let (facts, _) = read_log_facts(&log_files, self.0.path(), "t-0", listed, context, None, earlier);
         (facts, stat.len() - tally.unread_bytes())
     }
 }

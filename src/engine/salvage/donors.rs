@@ -10,8 +10,8 @@ use super::spec::{Donor, DonorError, SalvageSpec};
 use crate::disk::{DiskError, Storage};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::log_reader::SegmentReader;
-use crate::engine::read::replica_ends::topic_id;
-use crate::engine::read::segment_file::{SegmentFile, segment_context};
+use crate::engine::read::replica_ends::read_topic_id;
+use crate::engine::read::segment_file::{SegmentFile, read_segment_context};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::record_batch::{BatchHeader, UncheckedBatch};
 use crate::log::{BatchWalk, DamagedRange, SegmentContext, SegmentPart, SegmentSource as _};
@@ -19,26 +19,26 @@ use crate::plan::StepContent;
 use crate::plan::salvage::{DonorBatch, DonorCheck, Neighbor, SalvageRefusal};
 use crate::terms::{Offset, Uuid};
 
-/// The most bytes that a donor is asked for at once.
-const MAX_READ: u64 = 4 << 20;
+const MAX_BYTES_PER_READ: u64 = 4 << 20;
 
-/// The batches that replace a range.
-pub(super) struct Copied {
+pub(super) struct CopiedBatches {
     pub(super) donor: String,
     /// The copied bytes, in chunks of whole batches.
     pub(super) contents: Vec<StepContent>,
+    /// Whether a damaged local batch still had the checksum of the donor's batch, which proves that they were the same.
     pub(super) is_proven: bool,
-    /// The length of the torn tail that follows them.
+    /// The bytes of the range that remain after the copy, if they are a partial write at the end of the log; else 0.
     pub(super) tail: u64,
 }
 
 /// A damaged range with its surroundings.
 #[derive(Clone, Copy)]
-pub(super) struct WantedRange<'a> {
+pub(super) struct RangeToCopy<'a> {
     pub(super) segment: &'a SegmentContext,
     pub(super) range: &'a DamagedRange,
     /// The valid batches before and after it.
     pub(super) neighbors: [Option<Neighbor>; 2],
+    /// Whether the partition has no other replica. A donor, such as a backup, then cannot have diverged from this log.
     pub(super) is_only_copy: bool,
 }
 
@@ -47,14 +47,14 @@ pub(super) struct Donors<'a> {
     reader: &'a SegmentReader<'a>,
     target: &'a LogTarget,
     spec: &'a SalvageSpec,
-    open: Option<Vec<Box<dyn Donor + 'a>>>,
+    connected: Option<Vec<Box<dyn Donor + 'a>>>,
     /// Why a donor was not used, if the salvage continues without it.
     pub(super) notes: Vec<String>,
 }
 
 impl<'a> Donors<'a> {
     pub(super) fn new(reader: &'a SegmentReader<'a>, target: &'a LogTarget, spec: &'a SalvageSpec) -> Self {
-        Self { reader, target, spec, open: None, notes: Vec::new() }
+        Self { reader, target, spec, connected: None, notes: Vec::new() }
     }
 
     /// Returns the base offset of the batch that holds `offset`, according to the first donor that has one.
@@ -65,20 +65,20 @@ impl<'a> Donors<'a> {
         })
     }
 
-    /// Returns the batches of a range; `None` if no donor can be asked.
+    /// Returns the batches of a range; `None` if no donor supplies them. An unavailable donor is not asked again.
     pub(super) fn copy(
         &mut self,
-        wanted: WantedRange<'_>,
+        request: RangeToCopy<'_>,
         local: &mut SegmentFile,
-    ) -> Result<Option<Copied>, SalvageRefusal> {
+    ) -> Result<Option<CopiedBatches>, SalvageRefusal> {
         let mut errors = Vec::new();
-        let mut donors = self.open.take().unwrap_or_else(|| self.connect(&mut errors));
+        let mut donors = self.connected.take().unwrap_or_else(|| self.connect(&mut errors));
         let mut copied = None;
         donors.retain_mut(|donor| {
             if copied.is_some() {
                 return true;
             }
-            let result = self.copy_from(donor.as_mut(), wanted, local);
+            let result = self.copy_from(donor.as_mut(), request, local);
             let is_available = !matches!(result, Err(DonorError::Unavailable(_)));
             match result {
                 Ok(found) => copied = Some(found),
@@ -86,7 +86,7 @@ impl<'a> Donors<'a> {
             }
             is_available
         });
-        self.open = Some(donors);
+        self.connected = Some(donors);
         if copied.is_some() {
             return Ok(copied);
         }
@@ -95,7 +95,8 @@ impl<'a> Donors<'a> {
                 DonorError::Unavailable(why) => format!("{name} could not be asked: {why}"),
                 DonorError::Differs(why) => {
                     let cause = format!("{name} is not provably the same log: {why}");
-                    // A recovery uses the cluster for other checks too, so the operator did not ask for a donor.
+                    // Only `krescue salvage` (`is_standalone`) refuses. A recovery uses the cluster for other checks
+                    // too, so the operator did not ask for a donor.
                     if self.spec.is_standalone {
                         let next = "Name another copy, or leave out --from and --bootstrap to repair without one.";
                         return Err(SalvageRefusal::new(cause, next));
@@ -116,9 +117,9 @@ impl<'a> Donors<'a> {
         let storage = self.reader.storage;
         let mut donors: Vec<Box<dyn Donor + 'a>> = Vec::new();
         if let Some(dir) = &self.spec.from {
-            let inside = dir.join(self.target.inputs.topic_partition.to_string());
-            let is_log_dir = topic_id(storage, dir).is_none() && storage.stat(&inside).is_ok();
-            let dir = if is_log_dir { &inside } else { dir };
+            let partition_dir = dir.join(self.target.inputs.topic_partition.to_string());
+            let is_log_dir = read_topic_id(storage, dir).is_none() && storage.stat(&partition_dir).is_ok();
+            let dir = if is_log_dir { &partition_dir } else { dir };
             match DirDonor::open(storage, dir) {
                 Ok(donor) => donors.push(Box::new(donor)),
                 Err(error) => errors.push((dir.display().to_string(), DonorError::Differs(error.message()))),
@@ -129,7 +130,7 @@ impl<'a> Donors<'a> {
                 Err(error) => errors.push(("the cluster".to_owned(), error)),
             }
         }
-        let ours = topic_id(storage, &self.target.path());
+        let ours = read_topic_id(storage, &self.target.path());
         donors.retain(|donor| {
             let why = match (ours, donor.topic_id()) {
                 (Some(ours), Some(theirs)) if ours == theirs => return true,
@@ -148,20 +149,21 @@ impl<'a> Donors<'a> {
     fn copy_from(
         &self,
         donor: &mut dyn Donor,
-        wanted: WantedRange<'_>,
+        request: RangeToCopy<'_>,
         local: &mut SegmentFile,
-    ) -> Result<Copied, DonorError> {
-        let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors, wanted.is_only_copy);
-        // A running replica supplies the rest through replication.
+    ) -> Result<CopiedBatches, DonorError> {
+        let check = DonorCheck::new(request.segment, request.range, request.neighbors, request.is_only_copy);
+        // If this log has lost every byte, a `--from` dir is copied to its end. From a running replica, the copy stops
+        // at this log's recovery point or high watermark, because Kafka replicates the rest after startup.
         let mut check = if self.spec.from.is_some() { check.until_donors_end() } else { check };
-        let first = wanted.range.first_offset;
+        let first = request.range.first_offset;
         let log_start = self.target.inputs.log_start_or_zero();
-        let [before, _] = wanted.neighbors;
+        let [before, _] = request.neighbors;
         let mut offset = before.map_or(first, |neighbor| neighbor.header.base_offset);
         let mut contents = Vec::new();
         let mut is_done = false;
-        while !is_done && check.wanted_bytes(offset) > 0 && !self.reader.context.is_cancelled() {
-            let bytes = match donor.read(offset, check.wanted_bytes(offset).min(MAX_READ)) {
+        while !is_done && check.bytes_needed_from(offset) > 0 && !self.reader.context.is_cancelled() {
+            let bytes = match donor.read(offset, check.bytes_needed_from(offset).min(MAX_BYTES_PER_READ)) {
                 // Retention may have deleted the batch before the range.
                 Err(_) if offset < first => {
                     offset = first;
@@ -174,28 +176,30 @@ impl<'a> Donors<'a> {
                 }
                 read => read?,
             };
-            let asked = offset;
+            let requested_offset = offset;
             let mut rest = bytes.as_slice();
-            let mut taken = Vec::new();
+            let mut inside_range = Vec::new();
             while !is_done && let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
                 let base = batch.header().base_offset;
                 let corrupt = |_| DonorError::Differs(format!("its batch at offset {base} is corrupt"));
                 let batch = batch.check_crc().map_err(corrupt)?;
-                match check.on_batch(local, batch).map_err(DonorError::Differs)? {
+                match check.check_batch(local, batch).map_err(DonorError::Differs)? {
                     DonorBatch::Before => {}
-                    DonorBatch::Inside => taken.extend_from_slice(batch.bytes()),
+                    DonorBatch::Inside => inside_range.extend_from_slice(batch.bytes()),
                     DonorBatch::After => is_done = true,
                 }
-                (offset, rest) = (offset.max(batch.header().next_offset()), after);
+                offset = offset.max(batch.header().next_offset());
+                rest = after;
             }
-            is_done |= offset == asked;
-            if !taken.is_empty() {
-                contents.push(self.reader.contents.keep_bytes(taken));
+            // A read that makes no progress has reached the end of the donor's log.
+            is_done |= offset == requested_offset;
+            if !inside_range.is_empty() {
+                contents.push(self.reader.plan_contents.keep_bytes(inside_range));
             }
         }
-        Ok(Copied {
+        Ok(CopiedBatches {
             is_proven: check.finish().map_err(DonorError::Differs)?,
-            tail: check.tail(),
+            tail: check.torn_tail_bytes(),
             donor: donor.name(),
             contents,
         })
@@ -209,7 +213,7 @@ struct DirDonor<'a> {
     /// The base offset and length of each segment, in order.
     segments: Vec<(Offset, u64)>,
     /// The last batch that was read. Without it, each read of a segment that has no index would start at its beginning.
-    last: Option<BatchPlace>,
+    last_read: Option<BatchPlace>,
 }
 
 #[derive(Clone, Copy)]
@@ -222,36 +226,36 @@ struct BatchPlace {
 impl<'a> DirDonor<'a> {
     fn open(storage: &'a dyn Storage, dir: &Path) -> Result<Self, DiskError> {
         let listed = storage.list(dir)?.into_iter();
-        let segments =
-            listed.filter_map(|file| Some((PartitionFile::parse(&file.name).offset_if(FileKind::Log)?, file.stat.len)));
-        Ok(Self { storage, dir: dir.to_owned(), segments: segments.collect(), last: None })
+        let segments = listed
+            .filter_map(|file| Some((PartitionFile::parse(&file.name).offset_of_kind(FileKind::Log)?, file.stat.len)));
+        Ok(Self { storage, dir: dir.to_owned(), segments: segments.collect(), last_read: None })
     }
 
     /// Reads from the segment with the index `at`. The donor's own damage is skipped, so the result then lacks batches.
-    fn read_segment(&mut self, at: usize, offset: Offset, wanted: u64) -> Result<Vec<u8>, DiskError> {
+    fn read_segment(&mut self, at: usize, offset: Offset, min_bytes: u64) -> Result<Vec<u8>, DiskError> {
         let segments = self.segments.get(at..).unwrap_or_default();
-        let segment = segment_context(self.storage, &self.dir, segments, &SegmentContext::default());
+        let segment = read_segment_context(self.storage, &self.dir, segments, &SegmentContext::default());
         let path = self.dir.join(segment_file_name(segment.base_offset, FileKind::Log));
         let mut file = SegmentFile::open(self.storage, &path, segment.len)?;
         let mut walk = BatchWalk::new(&segment);
         let is_before = |relative: i32| segment.base_offset.plus(i64::from(relative)) <= offset;
         let entries = segment.index.iter().take_while(|entry| is_before(entry.relative_offset));
         let indexed = entries.last().map(|entry| u64::from(entry.position.unsigned_abs()));
-        let last = self.last.filter(|last| last.segment == segment.base_offset && last.base_offset <= offset);
+        let last = self.last_read.filter(|last| last.segment == segment.base_offset && last.base_offset <= offset);
         walk.seek(indexed.max(last.map(|last| last.position)).unwrap_or(0));
         let mut bytes = Vec::new();
-        while (bytes.len() as u64) < wanted.max(1) {
+        while (bytes.len() as u64) < min_bytes.max(1) {
             match walk.next(&mut file) {
                 Some(SegmentPart::Batch { position, header }) if header.last_offset() >= offset => {
                     bytes.extend_from_slice(file.read(position, header.size()));
-                    self.last =
+                    self.last_read =
                         Some(BatchPlace { segment: segment.base_offset, base_offset: header.base_offset, position });
                 }
                 Some(_) => {}
                 None => break,
             }
         }
-        file.check()?;
+        file.check_reads()?;
         Ok(bytes)
     }
 }
@@ -262,7 +266,7 @@ impl Donor for DirDonor<'_> {
     }
 
     fn topic_id(&self) -> Option<Uuid> {
-        topic_id(self.storage, &self.dir)
+        read_topic_id(self.storage, &self.dir)
     }
 
     fn read(&mut self, offset: Offset, bytes: u64) -> Result<Vec<u8>, DonorError> {

@@ -2,7 +2,7 @@
 //! after them, which Kafka would truncate. It runs alone (`krescue salvage`, called *standalone*), or before the
 //! partition's recovery if the operator has chosen that repair.
 //!
-//! [`assess`] gives `verify`, `scan` and `preflight` the result of the same pass, so that they cannot disagree with it.
+//! `assess_damage` runs the salvage's reading *pass* for `verify`, `scan` and `preflight`, so that they agree with it.
 
 mod donors;
 mod inspect;
@@ -12,20 +12,20 @@ pub(super) mod spec;
 use std::collections::{BTreeMap, HashMap};
 
 use self::donors::Donors;
-use self::inspect::Inspection;
-use self::repaired::{Repaired, SalvagePlanner, corrected_txn_indexes, read_txn_indexes};
+use self::inspect::SalvagePass;
+use self::repaired::{RepairedLog, SalvagePlanner, corrected_txn_indexes, read_txn_indexes};
 use self::spec::{AcknowledgedCut, SalvageSpec};
 use super::planning::log_damage::ScannedDamage;
 use super::planning::log_driver::LogDriver;
 use super::planning::log_target::LogTarget;
 use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
-use crate::engine::read::evidence::{is_deleting_before, missing_start};
+use crate::engine::read::evidence::{gap_before_first_segment, is_deleting_before};
 use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
 use crate::engine::read::patched::PatchedStorage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::{DamagedRange, Finding, FindingCode, OffsetGap, RangeDoubt};
-use crate::plan::salvage::{RewritePart, Salvage, SalvageRefusal, TransactionEvidence, append_recovery, steps};
+use crate::plan::salvage::{RewritePart, Salvage, SalvageRefusal, TransactionEvidence, append_recovery, salvage_steps};
 use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, Step, Verdict};
 use crate::terms::{CommandLine, FileError, Offset, Order};
 
@@ -63,7 +63,7 @@ impl From<SalvageRefusal> for SalvageFailure {
 
 /// Returns the plan of a partition whose decision is [`OnLoss::Salvage`].
 ///
-/// In a recovery, a partition without damage, or one that cannot be salvaged, gets the plan that it has without a decision.
+/// In a recovery, a partition that has no damage or cannot be salvaged gets the plan that it has without a decision.
 pub(super) fn plan_salvage(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
@@ -71,64 +71,68 @@ pub(super) fn plan_salvage(
     buffer: &mut WindowBuffer,
 ) -> Result<PartitionPlan, EngineError> {
     let mut target = driver.target.clone();
+    // Plan as if no repair were chosen, because that plan is the fallback.
     target.inputs.on_loss = OnLoss::Ask;
     let driver = LogDriver { target: &target, ..*driver };
-    let start = spec.is_standalone.then(|| missing_start_finding(driver.reader.storage, &target));
+    let lost_start = if spec.is_standalone { missing_start_finding(driver.reader.storage, &target) } else { None };
+    // A trial plan only shows whether a suggested repair would work.
     let is_trial = driver.reader.context.is_trial;
     // `krescue salvage` reads the whole log. Any other salvage first scans as Kafka would, to find where the damage is.
-    let is_explicit = spec.is_standalone && !is_trial;
-    let scanned = (!is_explicit).then(|| driver.plan(damage, buffer)).transpose()?;
-    let suspect = scanned.as_ref().map(|plan| damage.first_suspect(plan).unwrap_or(LAST_SEGMENT));
-    let mut left = Vec::new();
-    let mut salvaged = salvage(&driver, spec, suspect, &mut left, buffer);
+    let reads_whole_log = spec.is_standalone && !is_trial;
+    let scanned = if reads_whole_log { None } else { Some(driver.plan_recovery(damage, buffer)?) };
+    let suspect = scanned.as_ref().map(|plan| damage.first_suspect_offset(plan).unwrap_or(LAST_SEGMENT));
+    let mut unresolved = Vec::new();
+    let mut salvaged = try_salvage(&driver, spec, suspect, &mut unresolved, buffer);
     // If the pass near the suspect offset found nothing, read the whole log. The operator or a verification may know of
     // damage that the scan does not see.
-    if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
-        salvaged = salvage(&driver, spec, None, &mut left, buffer);
+    let is_trial_of_recovery = is_trial && !spec.is_standalone;
+    if matches!(salvaged, Ok(None)) && !reads_whole_log && !is_trial_of_recovery {
+        salvaged = try_salvage(&driver, spec, None, &mut unresolved, buffer);
     }
-    let early_end =
-        left.iter().find(|finding| finding.code == FindingCode::SegmentMissing).and_then(|finding| finding.offset);
-    left.splice(0..0, start.flatten());
+    let missing_end = unresolved.iter().find(|finding| finding.code == FindingCode::SegmentMissing);
+    let early_end = missing_end.and_then(|finding| finding.offset);
+    unresolved.splice(0..0, lost_start);
     let (refusals, notes) = match salvaged {
         Ok(Some(mut plan)) => {
-            plan.findings.extend(left);
+            plan.findings.extend(unresolved);
             return Ok(plan);
         }
         Ok(None) => (Vec::new(), Vec::new()),
         Err(SalvageFailure::Refused(refusals, notes)) => (refusals, notes),
-        Err(SalvageFailure::Read(failure)) => return Ok(damage.give_up(&target, failure.into_cause()?)),
+        Err(SalvageFailure::Read(failure)) => return Ok(damage.unreadable_plan(&target, failure.into_file_error()?)),
     };
     let mut plan = match (scanned, refusals.first()) {
         (Some(plan), _) if !spec.is_standalone => plan,
-        (_, Some(first)) => target.unread(Verdict::Refused { cause: first.cause.clone() }),
+        (_, Some(first)) => target.plan_with_unread_segments(Verdict::Refused { cause: first.cause.clone() }),
         // The report of lost records counts the missing offsets from this log end offset.
-        (_, None) => PartitionPlan { log_end_offset: early_end, ..target.unread(Verdict::Nothing) },
+        (_, None) => PartitionPlan { log_end_offset: early_end, ..target.plan_with_unread_segments(Verdict::Nothing) },
     };
-    let others = spec.others_of(&target.inputs.topic_partition);
-    let is_sole = spec.no_other_copy || others.is_some_and(|brokers| brokers.is_empty());
-    let refusals = refusals.iter().map(|refusal| refusal.finding(is_sole));
-    plan.findings.extend(refusals.chain(notes).chain(left));
+    let others = spec.other_brokers(&target.inputs.topic_partition);
+    let is_only_copy = spec.no_other_copy || others.is_some_and(|brokers| brokers.is_empty());
+    let refusals = refusals.iter().map(|refusal| refusal.finding(is_only_copy));
+    plan.findings.extend(refusals.chain(notes).chain(unresolved));
     Ok(plan)
 }
 
-/// Estimates the bytes that [`plan_salvage`] reads: the scan, the pass, and the check of one repaired segment.
+/// Estimates the bytes that [`plan_salvage`] reads: the pass, and the check of one repaired segment. In a recovery,
+/// Kafka's scan comes first, and the pass is assumed to read the same segments again.
 pub(super) fn expected_bytes(target: &LogTarget, spec: &SalvageSpec) -> u64 {
     let largest = target.segments.iter().map(|(_, len)| *len).max().unwrap_or(0);
-    if spec.is_standalone || target.scan_estimate == 0 {
+    if spec.is_standalone || target.startup_scan_bytes == 0 {
         target.log_bytes() + largest
     } else {
-        2 * target.scan_estimate + largest.min(target.scan_estimate)
+        2 * target.startup_scan_bytes + largest.min(target.startup_scan_bytes)
     }
 }
 
 /// Reports the offsets that are lost before the first segment. No repair can bring them back.
 pub(super) fn missing_start_finding(storage: &dyn Storage, target: &LogTarget) -> Option<Finding> {
     let (first, _) = *target.segments.first().filter(|(base, _)| base.0 > 0)?;
-    let log = target.log_context(storage);
+    let log = target.read_log_context(storage);
     let log_start = target.inputs.log_start_or_zero();
     let names = target.entries.iter().map(|file| file.stamp.name.as_str());
     let epochs_may_lag = target.is_tiered || is_deleting_before(names, first);
-    let gap = missing_start(&log, first, log_start, epochs_may_lag)?;
+    let gap = gap_before_first_segment(&log, first, log_start, epochs_may_lag)?;
     let text = format!(
         "Offsets {} to {} are in no segment. An index or leader-epoch-checkpoint still has them, so Kafka did not \
          delete them. Consumers start after the gap.",
@@ -150,15 +154,15 @@ pub(super) fn keep_acknowledged(
     let cuts_only_damage = matches!(&plan.verdict, Verdict::Ask(ask)
         if ask.lost_records == Some(0) && ask.lost_segments == 0);
     let is_undecided = driver.target.inputs.on_loss == OnLoss::Ask;
-    if spec.acknowledged != AcknowledgedCut::SalvageOrAsk || !is_undecided || !cuts_only_damage {
+    if spec.on_acknowledged_cut != AcknowledgedCut::SalvageOrAsk || !is_undecided || !cuts_only_damage {
         return Ok(plan);
     }
     let loses_nothing = |salvaged: &PartitionPlan| {
         let lost = salvaged.verdict.salvage().map(Salvage::lost_records);
         lost == Some(0) && salvaged.log_end_offset >= salvaged.high_watermark
     };
-    let suspect = damage.first_suspect(&plan).unwrap_or(LAST_SEGMENT);
-    match salvage(driver, spec, Some(suspect), &mut Vec::new(), buffer) {
+    let suspect = damage.first_suspect_offset(&plan).unwrap_or(LAST_SEGMENT);
+    match try_salvage(driver, spec, Some(suspect), &mut Vec::new(), buffer) {
         Ok(Some(salvaged)) if loses_nothing(&salvaged) => Ok(salvaged),
         Err(SalvageFailure::Read(ReadFailure::Cancelled)) => Err(EngineError::Cancelled),
         // Keep the plan that asks the operator. Its repair options show what a salvage would lose, or why it is
@@ -168,17 +172,17 @@ pub(super) fn keep_acknowledged(
 }
 
 /// Returns the plan that repairs the partition; `None` if there is nothing to repair. Reading starts near the offset
-/// `suspect`, or at the start of the log without one. `left` receives the findings that no repair resolves.
-fn salvage(
+/// `suspect`, or at the start of the log without one. `unresolved` receives the findings that no repair resolves.
+fn try_salvage(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
     suspect: Option<Offset>,
-    left: &mut Vec<Finding>,
+    unresolved: &mut Vec<Finding>,
     buffer: &mut WindowBuffer,
 ) -> Result<Option<PartitionPlan>, SalvageFailure> {
     let reader = driver.reader;
     let target = driver.target;
-    if matches!(target.parsed, DirName::Delete(_)) {
+    if matches!(target.parsed_name, DirName::Delete(_)) {
         return Ok(None);
     }
     let mut names = target.entries.iter().map(|file| &file.stamp.name);
@@ -188,25 +192,26 @@ fn salvage(
         return Err(SalvageRefusal::new(cause, next).into());
     }
     let dir = target.path();
-    let source = ReadSource::counted(&dir, reader.context, target.dir_index);
-    let unchanged = target.unread(Verdict::Nothing);
+    let source = ReadSource::with_progress(&dir, reader.context, target.dir_index);
+    let unchanged = target.plan_with_unread_segments(Verdict::Nothing);
     // A log that has lost all its segments is repaired like one whose only segment is empty.
-    let stand_in = lost_first_segment(reader, target, spec);
+    let stand_in = stand_in_base_offset(reader, target, spec);
     let files = stand_in.map(|base| (dir.join(segment_file_name(base, FileKind::Log)), Vec::new()));
-    let storage = PatchedStorage { inner: reader.storage, files: files.into_iter().collect(), contents: None };
+    let storage =
+        PatchedStorage { inner: reader.storage, parts_by_file: files.into_iter().collect(), content_lookup: None };
     let emptied = stand_in.map(|base| {
         let target = LogTarget { segments: vec![(base, 0)], ..target.clone() };
-        (SegmentReader { storage: &storage, scans: None, ..*reader }, target)
+        (SegmentReader { storage: &storage, stored_scans: None, ..*reader }, target)
     });
     let (reader, target) = emptied.as_ref().map_or((reader, target), |(reader, target)| (reader, target));
     let driver = &LogDriver { reader, target, ..*driver };
     let planner = SalvagePlanner { driver, target, spec, source };
-    let Some(repaired) = planner.plan(suspect, left, buffer)? else {
+    let Some(repaired) = planner.plan(suspect, unresolved, buffer)? else {
         return Ok(None);
     };
     let stamps = target.entries.iter().map(|file| (file.stamp.name.as_str(), file.stamp.len));
     let lens: HashMap<&str, u64> = stamps.collect();
-    let mut steps = steps(&repaired.salvage.rewrites, &repaired.files, |name| lens.get(name).copied());
+    let mut steps = salvage_steps(&repaired.salvage.rewrites, &repaired.files, |name| lens.get(name).copied());
     let plan = if spec.is_standalone {
         PartitionPlan {
             log_start_offset: Some(repaired.salvage.log_start),
@@ -214,7 +219,7 @@ fn salvage(
             ..unchanged
         }
     } else {
-        PartitionPlan { stamps: unchanged.stamps, ..recover(driver, &planner, &repaired, &mut steps, buffer)? }
+        PartitionPlan { stamps: unchanged.stamps, ..plan_recovery(driver, &planner, &repaired, &mut steps, buffer)? }
     };
     Ok(Some(PartitionPlan {
         verdict: Verdict::Salvage(Box::new(repaired.salvage)),
@@ -224,38 +229,44 @@ fn salvage(
     }))
 }
 
-/// Returns the base offset of the segment that replaces all others, if the log has none.
-fn lost_first_segment(reader: &SegmentReader<'_>, target: &LogTarget, spec: &SalvageSpec) -> Option<Offset> {
-    target.segments.is_empty().then(|| {
-        let indexed = target.entries.iter().find_map(|file| match PartitionFile::parse(&file.stamp.name) {
-            PartitionFile::Segment { offset, kind } if kind.is_index() => Some(offset),
-            _ => None,
-        });
-        let listed = || target.log_context(reader.storage).epochs.first().map(|entry| entry.start_offset);
-        let known = indexed.or_else(listed).unwrap_or_default();
-        let start = known.max(target.inputs.log_start_or_zero());
-        // The log start offset can be inside a batch, and a donor need not have the batches before that one.
-        let copied = (start.0 > 0).then(|| Donors::new(reader, target, spec).batch_start(start)).flatten();
-        copied.or(indexed).unwrap_or(start)
-    })
+/// Returns the base offset for an empty segment that stands in for the lost ones, if the log has no segment left.
+fn stand_in_base_offset(reader: &SegmentReader<'_>, target: &LogTarget, spec: &SalvageSpec) -> Option<Offset> {
+    if !target.segments.is_empty() {
+        return None;
+    }
+    let first_index = target.entries.iter().find_map(|file| match PartitionFile::parse(&file.stamp.name) {
+        PartitionFile::Segment { offset, kind } if kind.is_index() => Some(offset),
+        _ => None,
+    });
+    let first_epoch_start = || target.read_log_context(reader.storage).epochs.first().map(|entry| entry.start_offset);
+    let start = first_index.or_else(first_epoch_start).unwrap_or_default().max(target.inputs.log_start_or_zero());
+    // The log start offset can be inside a batch, and a donor (another copy) need not have the batches before that one.
+    let in_donor = if start.0 > 0 { Donors::new(reader, target, spec).batch_start(start) } else { None };
+    Some(in_donor.or(first_index).unwrap_or(start))
 }
 
 /// Plans Kafka's recovery of the repaired files, and adds its steps to `steps`.
-fn recover(
+fn plan_recovery(
     driver: &LogDriver<'_>,
     planner: &SalvagePlanner<'_>,
-    repaired: &Repaired,
+    repaired: &RepairedLog,
     steps: &mut Vec<Step>,
     buffer: &mut WindowBuffer,
 ) -> Result<PartitionPlan, SalvageFailure> {
-    let storage = planner.patched(repaired.new_files());
-    let reader = SegmentReader { storage: &storage, scans: None, ..*driver.reader };
+    let storage = planner.patched_storage(repaired.new_files());
+    let reader = SegmentReader { storage: &storage, stored_scans: None, ..*driver.reader };
     let target = repaired_target(driver.target, repaired);
     // Other workers would read the damaged files, so nothing is read ahead.
-    let driver = LogDriver { reader: &reader, target: &target, ahead: 0, salvaged: Some(&repaired.salvage), ..*driver };
+    let driver = LogDriver {
+        reader: &reader,
+        target: &target,
+        scans_ahead: 0,
+        planned_salvage: Some(&repaired.salvage),
+        ..*driver
+    };
     let mut damage = ScannedDamage::default();
-    let mut plan = driver.plan(&mut damage, buffer).map_err(|_| ReadFailure::Cancelled)?;
-    if let Some(error) = damage.unreadable {
+    let mut plan = driver.plan_recovery(&mut damage, buffer).map_err(|_| ReadFailure::Cancelled)?;
+    if let Some(error) = damage.read_error {
         return Err(ReadFailure::Unreadable(error).into());
     }
     let cause = match &plan.verdict {
@@ -270,7 +281,7 @@ fn recover(
 }
 
 /// Returns the partition with the listing that it has after its salvage.
-fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
+fn repaired_target(target: &LogTarget, repaired: &RepairedLog) -> LogTarget {
     let files = repaired.new_files();
     let mut lens: BTreeMap<&str, u64> =
         files.map(|(name, parts)| (name, parts.iter().map(RewritePart::size).sum())).collect();
@@ -291,12 +302,13 @@ fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
     target
 }
 
-/// A damaged range, and what its first header says.
+/// A damaged byte range of a segment.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct AssessedRange {
     /// The base offset of its segment.
     pub(super) segment: Offset,
     pub(super) range: DamagedRange,
+    /// The base offset in its first header, if it has one.
     pub(super) stored_offset: Option<Offset>,
     /// The offset after it, also at the end of the log.
     pub(super) next_offset: Offset,
@@ -319,7 +331,7 @@ pub(super) struct DamageAssessment {
 }
 
 /// Reads the log from the snapshot before `suspect`, or all of it. The inner error says why it could not be read.
-pub(super) fn assess(
+pub(super) fn assess_damage(
     driver: &LogDriver<'_>,
     suspect: Option<Offset>,
 ) -> Result<Result<DamageAssessment, FileError>, EngineError> {
@@ -329,32 +341,33 @@ pub(super) fn assess(
     let dir = target.path();
     let cache = &driver.cache.assessments;
     let inputs = SalvageInputs::of(target, &spec);
-    if let Some(known) = suspect.and_then(|base| cache.get(base, &inputs)) {
-        return Ok(Ok(known));
+    if let Some(cached) = suspect.and_then(|base| cache.get(base, &inputs)) {
+        return Ok(Ok(cached));
     }
-    let source = ReadSource::uncounted(&dir);
-    let mut found = Inspection::new(driver, &spec, false);
-    let is_complete = match found.read_log(source, suspect) {
+    // `false` is `is_only_copy`: offsets that are missing at the end of the log do not count as damage.
+    let mut pass = SalvagePass::new(driver, &spec, false);
+    let is_complete = match pass.read_log(ReadSource::without_progress(&dir), suspect) {
         Ok(()) => true,
         Err(SalvageFailure::Refused(..)) => false,
-        Err(SalvageFailure::Read(failure)) => return failure.into_cause().map(Err),
+        Err(SalvageFailure::Read(failure)) => return failure.into_file_error().map(Err),
     };
-    if let Some(first) = found.earlier_start() {
-        return assess(driver, Some(first));
+    // A transaction that began before the part that was read may have lost its marker, so read again from its start.
+    if let Some(first) = pass.earlier_start() {
+        return assess_damage(driver, Some(first));
     }
     let mut wrong = Vec::new();
     if is_complete {
-        let indexes = read_txn_indexes(reader.storage, target, &found);
+        let indexes = read_txn_indexes(reader.storage, target, &pass);
         let evidence = TransactionEvidence { indexes: &indexes, decisions: &spec.transactions };
-        let markers = found.transactions.markers(&evidence).unwrap_or_default();
-        found.aborts.restore(&markers);
-        wrong = corrected_txn_indexes(target, &found, &indexes, |_| false);
+        let markers = pass.transactions.decide_markers(&evidence).unwrap_or_default();
+        pass.aborts.add_restored_markers(&markers);
+        wrong = corrected_txn_indexes(target, &pass, &indexes, |_| false);
     }
     // The salvage of a segment with lost offsets rewrites its `.txnindex` anyway, so that index is not reported.
-    let gaps = &found.transactions.gaps;
+    let gaps = &pass.transactions.gaps;
     let wrong = wrong.into_iter().map(|(base, _)| base);
-    let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |gap| gap.segment).is_err());
-    let assessment = DamageAssessment { wrong_txn_indexes: wrong.collect(), ranges: found.assessed };
+    let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |gap| gap.segment_base).is_err());
+    let assessment = DamageAssessment { wrong_txn_indexes: wrong.collect(), ranges: pass.assessed_ranges };
     if let Some(suspect) = suspect {
         let bytes = size_of_val(assessment.ranges.as_slice());
         cache.insert(suspect, inputs, &assessment, bytes);

@@ -1,7 +1,5 @@
 //! The inputs of a salvage, which repairs or drops damaged batches and keeps the rest of a partition: the operator's
 //! choices, and the sources of other copies.
-//!
-//! [`SalvageInputs`] identifies a pass over a log, so that its result can be taken from the cache.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,7 +10,7 @@ use crate::engine::planning::log_target::LogTarget;
 use crate::log::SegmentLimits;
 use crate::plan::ReplicaEvidence;
 use crate::plan::copy_proof::CopyProof;
-use crate::plan::loss::Holders;
+use crate::plan::loss::ReplicaHolders;
 use crate::plan::salvage::TransactionOutcome;
 use crate::terms::{Offset, TopicPartition, Uuid};
 
@@ -35,7 +33,7 @@ pub struct SalvageSpec {
     pub drops_ambiguous: bool,
     /// Whether such batches stay as they are, where their offsets fit. This comes before `drops_ambiguous`.
     pub(crate) keeps_ambiguous: bool,
-    pub(crate) acknowledged: AcknowledgedCut,
+    pub(crate) on_acknowledged_cut: AcknowledgedCut,
     pub(crate) other_replicas: Option<OtherReplicas>,
     pub(crate) live_donors: Option<LiveDonors>,
 }
@@ -62,7 +60,7 @@ pub(crate) enum AcknowledgedCut {
 }
 
 /// Looks up what is known about the other replicas of a partition.
-pub(crate) type OtherReplicas = Arc<dyn Fn(&TopicPartition) -> Holders + Send + Sync>;
+pub(crate) type OtherReplicas = Arc<dyn Fn(&TopicPartition) -> ReplicaHolders + Send + Sync>;
 
 /// Connects to the running replicas of a partition.
 pub(crate) type LiveDonors = Arc<dyn Fn(&TopicPartition) -> Result<Vec<Box<dyn Donor>>, DonorError> + Send + Sync>;
@@ -90,7 +88,7 @@ pub(crate) enum DonorError {
 
 impl SalvageSpec {
     /// Returns the other brokers that hold a partition, or `None` if they are unknown.
-    pub(in crate::engine) fn others_of(&self, partition: &TopicPartition) -> Option<Vec<i32>> {
+    pub(in crate::engine) fn other_brokers(&self, partition: &TopicPartition) -> Option<Vec<i32>> {
         self.other_replicas.as_ref()?(partition).others
     }
 
@@ -103,7 +101,8 @@ impl SalvageSpec {
     }
 }
 
-/// Everything that a salvage depends on, other than the partition's files and the contents of its donors.
+/// The cache key of a pass: everything that it depends on, other than the partition's files and its donors' contents.
+/// The fields are only compared, so add each new option that affects the result.
 #[derive(PartialEq)]
 pub(in crate::engine) struct SalvageInputs {
     flags: [bool; 8],
@@ -139,7 +138,7 @@ impl SalvageInputs {
             limits: inputs.config.limits(),
             donor: spec.from.clone(),
             transactions: spec.transactions.clone(),
-            others: spec.others_of(&inputs.topic_partition),
+            others: spec.other_brokers(&inputs.topic_partition),
             replicas: inputs.replicas.clone(),
         }
     }

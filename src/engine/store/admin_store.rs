@@ -9,20 +9,21 @@
 //! | `in-force/HASH.json` | from just before a change is sent until it is rejected or its old values are back |
 //! | `orders/CLUSTER.json` | from before an election changes the order of replicas until that is restored |
 //! | `resets/CLUSTER.json` | for ever; it holds when each commit was last reset |
-//! | `throttles/KEY.json` | from just before a balance sets a throttle until that is removed, whatever happens to the balance |
+//! | `throttles/KEY.json` | from just before a balance sets a throttle until that is removed, even if it fails |
 //! | `throttles/KEY.lock` | locked while a balance of that broker runs |
 //!
 //! A *change* sets values on the cluster, such as a topic's retention. It is *active* until its old values are
 //! restored. A *combined plan* has several changes as its parts. A *loss account* lists the records that a plan
-//! deletes. A *balance* moves replicas between the log dirs of one broker.
+//! deletes. A *task* is any other plan, such as an election. A *balance* moves replicas between a broker's log dirs.
 
 use std::fs::{File, TryLockError};
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::plan_store::{create_dirs, remove_if_there, sync_dir};
+use super::plan_store::{MIN_HASH_DIGITS, create_dirs, remove_if_there, sync_dir};
 use super::prune::prune_admin_plans;
 use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::{EngineError, Who};
@@ -31,8 +32,6 @@ use crate::plan::{
     AdminChange, AdminFolder, AdminPlan, AdminPlanKind, CombinedJson, QuotaChange, ReplicaOrder, ReplicaSize, sha256,
 };
 use crate::terms::{CommandLine, Order, Timestamp, TopicPartition, limits};
-
-const MIN_PREFIX: usize = 8;
 
 const PLANS: &str = "plans";
 const LOSSES: &str = "losses";
@@ -58,7 +57,7 @@ pub struct ActiveChange {
     pub before: Vec<ReplicaSize>,
 }
 
-/// The file of an active change.
+/// The content of an `in-force` file.
 #[derive(Serialize, Deserialize)]
 struct SavedChange {
     #[serde(flatten)]
@@ -100,34 +99,34 @@ impl AdminStore {
         Self { dir: state_dir.join("live") }
     }
 
-    /// Stores a plan with the loss account that is shown with it.
+    /// Stores a plan with its loss account. A combined plan also has `retained`: what its topics keep under new limits.
     pub(crate) fn save(&self, plan: &AdminPlan) -> Result<(), EngineError> {
         let AdminPlan { hash, kind, loss, retained, .. } = plan;
-        let pruned = |folder| {
+        let prune_and_get_path = |folder| {
             prune_admin_plans(&self.dir.join(folder));
-            self.file(folder, hash)
+            self.path(folder, hash)
         };
         match kind {
             AdminPlanKind::Single(_) => {
-                let plan_file = pruned(PLANS);
-                let loss_file = pruned(LOSSES);
-                write(&plan_file, kind)?;
-                write(&loss_file, loss)
+                let plan_file = prune_and_get_path(PLANS);
+                let loss_file = prune_and_get_path(LOSSES);
+                write_json(&plan_file, kind)?;
+                write_json(&loss_file, loss)
             }
-            AdminPlanKind::Task(_) => write(&pruned(TASK_PLANS), &(kind, loss)),
+            AdminPlanKind::Task(_) => write_json(&prune_and_get_path(TASK_PLANS), &(kind, loss)),
             AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } | AdminPlanKind::Deletions { .. } => {
-                write(&pruned(COMBINED_PLANS), &(kind, loss, retained))
+                write_json(&prune_and_get_path(COMBINED_PLANS), &(kind, loss, retained))
             }
         }
     }
 
-    /// Returns the plan whose hash starts with `prefix`, which needs at least 8 digits.
+    /// Returns the plan whose hash starts with `prefix`, among the combined plans and then in `folder`.
     pub(crate) fn find(&self, prefix: &str, folder: AdminFolder) -> Result<AdminPlan, EngineError> {
         match find_hash(&self.dir.join(COMBINED_PLANS), prefix) {
             Ok(hash) => {
-                let path = self.file(COMBINED_PLANS, &hash);
-                let (combined, loss, retained): (CombinedJson, _, _) = read(&path)?;
-                return verified(AdminPlan { retained, ..AdminPlan::new(combined.into(), loss) }, &hash, &path);
+                let path = self.path(COMBINED_PLANS, &hash);
+                let (combined, loss, retained): (CombinedJson, _, _) = read_json(&path)?;
+                return check_hash(AdminPlan { retained, ..AdminPlan::new(combined.into(), loss) }, &hash, &path);
             }
             Err(EngineError::NoSuchPlan { .. }) => {}
             Err(error) => return Err(error),
@@ -136,14 +135,15 @@ impl AdminStore {
             AdminFolder::Changes => {
                 let (hash, change) = self.find_change(prefix)?;
                 // A plan that was stored without its account has the losses that it shows by itself.
-                let loss = read(&self.file(LOSSES, &hash)).unwrap_or_else(|_| LossAccount::of_admin_change(&change));
+                let loss =
+                    read_json(&self.path(LOSSES, &hash)).unwrap_or_else(|_| LossAccount::of_admin_change(&change));
                 Ok(AdminPlan::of_change(change, loss))
             }
             AdminFolder::Tasks => {
                 let hash = find_hash(&self.dir.join(TASK_PLANS), prefix)?;
-                let path = self.file(TASK_PLANS, &hash);
-                let (task, loss) = read(&path)?;
-                verified(AdminPlan::of_task(task, loss), &hash, &path)
+                let path = self.path(TASK_PLANS, &hash);
+                let (task, loss) = read_json(&path)?;
+                check_hash(AdminPlan::of_task(task, loss), &hash, &path)
             }
         }
     }
@@ -151,7 +151,7 @@ impl AdminStore {
     /// Returns the full hash and the single change whose hash starts with `prefix`.
     pub fn find_change(&self, prefix: &str) -> Result<(String, AdminChange), EngineError> {
         let hash = find_hash(&self.dir.join(PLANS), prefix)?;
-        let plan: AdminChange = read(&self.file(PLANS, &hash))?;
+        let plan: AdminChange = read_json(&self.path(PLANS, &hash))?;
         if plan.hash() != hash {
             return Err(EngineError::damaged("a plan for the running cluster", &"it does not match its hash"));
         }
@@ -163,7 +163,7 @@ impl AdminStore {
     pub(crate) fn keep_old_values(
         &self,
         change: &AdminChange,
-        before: &[ReplicaSize],
+        sizes_before: &[ReplicaSize],
         who: &Who,
         at: Timestamp,
     ) -> Result<(), EngineError> {
@@ -175,39 +175,43 @@ impl AdminStore {
             since: at.0,
             who: who.user.clone(),
             plan: change.clone(),
-            before: before.to_vec(),
+            before: sizes_before.to_vec(),
         };
-        write(&self.file(ACTIVE, &active.hash), &active)
+        write_json(&self.path(ACTIVE, &active.hash), &active)
     }
 
     /// Like [`Self::keep_old_values`], for a part of a combined plan.
-    pub(crate) fn keep_part(&self, change: ActiveChange, combination: &Combination) -> Result<(), EngineError> {
+    pub(crate) fn keep_old_values_of_part(
+        &self,
+        change: ActiveChange,
+        combination: &Combination,
+    ) -> Result<(), EngineError> {
         let saved = SavedChange { change, lasting: false, combination: Some(combination.clone()) };
-        write(&self.file(ACTIVE, &saved.change.hash), &saved)
+        write_json(&self.path(ACTIVE, &saved.change.hash), &saved)
     }
 
-    /// Returns what else the plan has changed that the active change `hash` was a part of.
+    /// Returns the combined plan of which the active change `hash` is a part, if any.
     pub(crate) fn combination(&self, hash: &str) -> Option<Combination> {
-        read::<SavedChange>(&self.file(ACTIVE, hash)).ok()?.combination
+        read_json::<SavedChange>(&self.path(ACTIVE, hash)).ok()?.combination
     }
 
     /// Groups `changes` by the plan that made them, in their order.
-    pub(crate) fn by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<AdminChange>> {
+    pub(crate) fn group_by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<AdminChange>> {
         let mut groups: Vec<(String, Vec<AdminChange>)> = Vec::new();
         for change in changes {
             let hash =
                 self.combination(&change.hash).map_or_else(|| change.hash.clone(), |combination| combination.plan);
-            match groups.iter_mut().find(|group| group.0 == hash) {
+            match groups.iter_mut().find(|(plan_hash, _)| *plan_hash == hash) {
                 Some((_, parts)) => parts.push(change.plan.clone()),
                 None => groups.push((hash, vec![change.plan.clone()])),
             }
         }
-        groups.into_iter().map(|group| group.1).collect()
+        groups.into_iter().map(|(_, parts)| parts).collect()
     }
 
     /// Deletes the old values of a change that is not active.
     pub(crate) fn drop_old_values(&self, hash: &str) -> Result<(), EngineError> {
-        remove(&self.file(ACTIVE, hash))
+        remove(&self.path(ACTIVE, hash))
     }
 
     /// Records that a plan was applied at `at`, so that it cannot be applied again. If it is a restore, the change that
@@ -215,54 +219,55 @@ impl AdminStore {
     pub(crate) fn mark_applied(
         &self,
         plan: &AdminPlan,
-        before: &[ReplicaSize],
+        sizes_before: &[ReplicaSize],
         who: &Who,
         at: Timestamp,
     ) -> Result<(), EngineError> {
         let Some(change) = plan.single_change() else {
-            remove(&self.file(COMBINED_PLANS, &plan.hash))?;
-            return remove(&self.file(TASK_PLANS, &plan.hash));
+            remove(&self.path(COMBINED_PLANS, &plan.hash))?;
+            return remove(&self.path(TASK_PLANS, &plan.hash));
         };
         if let Some(restored) = &change.restores {
             self.drop_old_values(restored)?;
         }
-        remove(&self.file(PLANS, &plan.hash))?;
-        remove(&self.file(LOSSES, &plan.hash))?;
-        self.keep_old_values(change, before, who, at)
+        remove(&self.path(PLANS, &plan.hash))?;
+        remove(&self.path(LOSSES, &plan.hash))?;
+        self.keep_old_values(change, sizes_before, who, at)
     }
 
     /// Returns the active changes, oldest first. Damaged files are left out.
     pub fn active_changes(&self) -> Vec<ActiveChange> {
-        let dir = self.dir.join(ACTIVE);
-        let mut all: Vec<ActiveChange> =
-            names(&dir).iter().filter_map(|hash| read(&self.file(ACTIVE, hash)).ok()).collect();
-        all.order_by_key(|kept| kept.since);
-        all
+        let hashes = json_file_stems(&self.dir.join(ACTIVE));
+        let mut changes: Vec<ActiveChange> =
+            hashes.iter().filter_map(|hash| read_json(&self.path(ACTIVE, hash)).ok()).collect();
+        changes.order_by_key(|change| change.since);
+        changes
     }
 
-    /// Returns the active changes that the operator has yet to restore or keep, oldest first.
+    /// Returns the active changes that the operator has yet to restore or keep, oldest first. A change that only raises
+    /// retention limits is left out, because restoring the old ones would delete records.
     pub(crate) fn temporary_changes(&self) -> Vec<ActiveChange> {
-        let mut all = self.active_changes();
-        all.retain(|change| !change.plan.only_keeps_more() && !self.is_lasting(&change.hash));
-        all
+        let mut changes = self.active_changes();
+        changes.retain(|change| !change.plan.only_keeps_more() && !self.is_lasting(&change.hash));
+        changes
     }
 
     /// Records that the changes of an applied plan are meant to stay. Their old values remain, for an undo.
     pub(crate) fn mark_lasting(&self, plan: &AdminPlan) -> Result<(), EngineError> {
         for hash in plan.parts().iter().map(AdminChange::hash) {
-            let mut saved: SavedChange = read(&self.file(ACTIVE, &hash))?;
+            let mut saved: SavedChange = read_json(&self.path(ACTIVE, &hash))?;
             saved.lasting = true;
-            write(&self.file(ACTIVE, &hash), &saved)?;
+            write_json(&self.path(ACTIVE, &hash), &saved)?;
         }
         Ok(())
     }
 
     pub(crate) fn is_lasting(&self, hash: &str) -> bool {
-        read::<SavedChange>(&self.file(ACTIVE, hash)).is_ok_and(|change| change.lasting)
+        read_json::<SavedChange>(&self.path(ACTIVE, hash)).is_ok_and(|change| change.lasting)
     }
 
     /// Returns a message for each record that [`Self::active_changes`] leaves out because it cannot be read.
-    pub(crate) fn unreadable(&self) -> Vec<String> {
+    pub(crate) fn unreadable_change_warnings(&self) -> Vec<String> {
         let dir = self.dir.join(ACTIVE);
         if let Err(error) = std::fs::read_dir(&dir)
             && error.kind() != std::io::ErrorKind::NotFound
@@ -270,11 +275,11 @@ impl AdminStore {
             let cause = DiskError::new(DiskAction::List, &dir, error).message();
             return vec![format!("unknown whether a change to a running cluster is still active: {cause}")];
         }
-        let mut hashes = names(&dir);
+        let mut hashes = json_file_stems(&dir);
         hashes.sort();
         let message = |hash: &String| {
             // Another process may have restored the change after the directory was listed.
-            let error = read_if_there::<ActiveChange>(&self.file(ACTIVE, hash)).err()?;
+            let error = read_if_there::<ActiveChange>(&self.path(ACTIVE, hash)).err()?;
             Some(format!(
                 "a change to a running cluster may still be active, but its saved values cannot be read: {}. \
                  Find the change with {}, restore it by hand, then delete that file",
@@ -286,42 +291,51 @@ impl AdminStore {
     }
 
     /// Returns the replica orders that an election may have left changed.
-    pub(crate) fn orders(&self, cluster: Option<&str>) -> Result<Vec<ReplicaOrder>, EngineError> {
-        self.list(ORDERS, cluster)
+    pub(crate) fn replica_orders(&self, cluster: Option<&str>) -> Result<Vec<ReplicaOrder>, EngineError> {
+        self.read_list(ORDERS, cluster)
     }
 
-    pub(crate) fn set_orders(&self, cluster: Option<&str>, orders: &[ReplicaOrder]) -> Result<(), EngineError> {
-        let path = self.file(ORDERS, &cluster_key(cluster));
-        if orders.is_empty() { remove(&path) } else { write(&path, &orders) }
+    pub(crate) fn save_replica_orders(
+        &self,
+        cluster: Option<&str>,
+        orders: &[ReplicaOrder],
+    ) -> Result<(), EngineError> {
+        let path = self.path(ORDERS, &cluster_key(cluster));
+        if orders.is_empty() { remove(&path) } else { write_json(&path, &orders) }
     }
 
-    pub(crate) fn resets(&self, cluster: Option<&str>) -> Result<Vec<CommitReset>, EngineError> {
-        self.list(RESETS, cluster)
+    pub(crate) fn commit_resets(&self, cluster: Option<&str>) -> Result<Vec<CommitReset>, EngineError> {
+        self.read_list(RESETS, cluster)
     }
 
-    pub(crate) fn add_resets(&self, cluster: Option<&str>, mut resets: Vec<CommitReset>) -> Result<(), EngineError> {
-        resets.extend(self.resets(cluster)?);
+    pub(crate) fn add_commit_resets(
+        &self,
+        cluster: Option<&str>,
+        mut resets: Vec<CommitReset>,
+    ) -> Result<(), EngineError> {
+        // The new resets come first and the sort is stable, so each replaces the older one of its group and partition.
+        resets.extend(self.commit_resets(cluster)?);
         resets.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
         resets.dedup_by(|a, b| (&a.group, &a.partition) == (&b.group, &b.partition));
-        write(&self.file(RESETS, &cluster_key(cluster)), &resets)
+        write_json(&self.path(RESETS, &cluster_key(cluster)), &resets)
     }
 
     /// Returns the throttles that were not removed yet.
     pub(crate) fn saved_throttles(&self) -> Vec<Result<SavedThrottle, EngineError>> {
-        names(&self.dir.join(THROTTLES)).iter().map(|key| read(&self.file(THROTTLES, key))).collect()
+        json_file_stems(&self.dir.join(THROTTLES)).iter().map(|key| read_json(&self.path(THROTTLES, key))).collect()
     }
 
-    fn list<T: DeserializeOwned>(&self, folder: &str, cluster: Option<&str>) -> Result<Vec<T>, EngineError> {
-        Ok(read_if_there(&self.file(folder, &cluster_key(cluster)))?.unwrap_or_default())
+    fn read_list<T: DeserializeOwned>(&self, folder: &str, cluster: Option<&str>) -> Result<Vec<T>, EngineError> {
+        Ok(read_if_there(&self.path(folder, &cluster_key(cluster)))?.unwrap_or_default())
     }
 
-    fn file(&self, folder: &str, name: &str) -> PathBuf {
+    fn path(&self, folder: &str, name: &str) -> PathBuf {
         self.dir.join(folder).join(format!("{name}.json"))
     }
 }
 
 /// Returns the plan that was read from `path`, if it has the `hash` under which it was stored.
-fn verified(plan: AdminPlan, hash: &str, path: &Path) -> Result<AdminPlan, EngineError> {
+fn check_hash(plan: AdminPlan, hash: &str, path: &Path) -> Result<AdminPlan, EngineError> {
     if plan.hash != hash {
         return Err(EngineError::damaged(path, &"it does not match its hash"));
     }
@@ -330,34 +344,31 @@ fn verified(plan: AdminPlan, hash: &str, path: &Path) -> Result<AdminPlan, Engin
 
 /// Returns the full hash of the one plan in `plans` that starts with `prefix`.
 fn find_hash(plans: &Path, prefix: &str) -> Result<String, EngineError> {
-    let mut found: Vec<_> =
-        names(plans).into_iter().filter(|hash| hash.starts_with(prefix) && prefix.len() >= MIN_PREFIX).collect();
-    let none = || EngineError::NoSuchPlan { prefix: prefix.to_owned(), plans: plans.to_owned() };
-    let hash = found.pop().ok_or_else(none)?;
-    if !found.is_empty() {
-        return Err(EngineError::AmbiguousPlan { prefix: prefix.to_owned(), count: found.len() + 1 });
+    let mut hashes = json_file_stems(plans);
+    hashes.retain(|hash| hash.starts_with(prefix) && prefix.len() >= MIN_HASH_DIGITS);
+    if hashes.len() > 1 {
+        return Err(EngineError::AmbiguousPlan { prefix: prefix.to_owned(), count: hashes.len() });
     }
-    Ok(hash)
+    hashes.pop().ok_or_else(|| EngineError::NoSuchPlan { prefix: prefix.to_owned(), plans: plans.to_owned() })
 }
 
 /// Writes a value as JSON, atomically and durably.
-pub(super) fn write(path: &Path, value: &impl Serialize) -> Result<(), EngineError> {
+pub(super) fn write_json(path: &Path, value: &impl Serialize) -> Result<(), EngineError> {
     let dir = path.parent().unwrap_or(path);
     create_dirs(dir)?;
     let failed = |error| DiskError::new(DiskAction::Write, path, error);
     let bytes = serde_json::to_vec(value).map_err(|error| failed(error.into()))?;
-    files::replace(path, &bytes, files::PRIVATE).map_err(failed)?;
+    files::replace_atomically(path, &bytes, files::PRIVATE_MODE).map_err(failed)?;
     Ok(sync_dir(dir)?)
 }
 
-fn names(dir: &Path) -> Vec<String> {
+fn json_file_stems(dir: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     names.filter_map(|name| name.strip_suffix(".json").map(str::to_owned)).collect()
 }
 
-pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
-    use std::io::Read as _;
+pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, EngineError> {
     let failed = |error| DiskError::new(DiskAction::Read, path, error);
     let mut bytes = Vec::new();
     let file = File::open(path).map_err(failed)?;
@@ -370,7 +381,7 @@ pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, Engin
 }
 
 fn read_if_there<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, EngineError> {
-    match read(path) {
+    match read_json(path) {
         Err(EngineError::Disk(error)) if error.is_not_found() => Ok(None),
         other => other.map(Some),
     }
@@ -391,7 +402,7 @@ pub(crate) struct SavedThrottle {
     pub(crate) plan: AdminChange,
     pub(crate) broker: i32,
     pub(crate) bytes_per_s: u64,
-    /// The broker's own dynamic value from before.
+    /// The broker's dynamic throttle setting from before the balance, which is restored afterwards.
     pub(crate) before: Option<String>,
 }
 
@@ -409,7 +420,7 @@ impl BalanceLock {
         create_dirs(&dir)?;
         let cluster = cluster_key(cluster_id);
         let path = dir.join(format!("{cluster:.16}-{broker}.lock"));
-        let file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
+        let file = files::open_append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
         match file.try_lock() {
             Ok(()) => Ok(Some(Self { throttle_file: path.with_extension("json"), _file: file })),
             Err(TryLockError::WouldBlock) => Ok(None),
@@ -417,15 +428,15 @@ impl BalanceLock {
         }
     }
 
-    pub(crate) fn saved(&self) -> Result<Option<SavedThrottle>, EngineError> {
+    pub(crate) fn saved_throttle(&self) -> Result<Option<SavedThrottle>, EngineError> {
         read_if_there(&self.throttle_file)
     }
 
-    pub(crate) fn save(&self, throttle: &SavedThrottle) -> Result<(), EngineError> {
-        write(&self.throttle_file, throttle)
+    pub(crate) fn save_throttle(&self, throttle: &SavedThrottle) -> Result<(), EngineError> {
+        write_json(&self.throttle_file, throttle)
     }
 
-    pub(crate) fn forget(&self) -> Result<(), EngineError> {
+    pub(crate) fn forget_throttle(&self) -> Result<(), EngineError> {
         remove(&self.throttle_file)
     }
 }

@@ -1,8 +1,8 @@
-//! Stores where `metadata backup` has written, in `STATE/metadata-backup-dirs.json`, so that a repair finds the backups.
+//! Remembers in the state dir where `krescue metadata backup` has written, so that a repair finds the backups.
 
 use std::path::{Path, PathBuf};
 
-use super::admin_store::{read, write};
+use super::admin_store::{read_json, write_json};
 use crate::engine::EngineError;
 
 const FILE: &str = "metadata-backup-dirs.json";
@@ -10,7 +10,7 @@ const MAX_DIRS: usize = 8;
 
 /// Returns the directories, the last used one first.
 pub(crate) fn backup_dirs(state_dir: &Path) -> Vec<PathBuf> {
-    read(&state_dir.join(FILE)).unwrap_or_default()
+    read_json(&state_dir.join(FILE)).unwrap_or_default()
 }
 
 /// Records `dir`, which must be absolute.
@@ -22,5 +22,5 @@ pub(crate) fn remember_backup_dir(state_dir: &Path, dir: PathBuf) -> Result<(), 
     dirs.retain(|known_dir| *known_dir != dir);
     dirs.insert(0, dir);
     dirs.truncate(MAX_DIRS);
-    write(&state_dir.join(FILE), &dirs)
+    write_json(&state_dir.join(FILE), &dirs)
 }

@@ -1,16 +1,12 @@
 //! Holds the file contents that a plan's steps will write.
 //!
-//! While the plan is built, they are in memory up to a budget, and beyond that in the state dir. A stored plan has them
-//! in one file in its folder, a [`ContentPack`]:
+//! While the plan is built, they stay in memory up to a budget. The rest are *spilled* to a temporary staging folder in
+//! the state dir. That folder and each stored plan keep their contents in one file, a [`ContentPack`]:
 //!
 //! ```text
 //! 0  "KRCONT01"
 //! 8  entries: sha256 of the bytes (32), length u64, the bytes
 //! ```
-//!
-//! A content is checked against its hash when it is read.
-//!
-//! To *spill* a content is to move its bytes from memory into the pack of a temporary folder, the *staging* folder.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::File;
@@ -20,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use super::plan_store::{DraftFolder, PlanStore};
+use super::plan_store::{PlanStore, StagingFolder};
 use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::read::patched::ContentLookup;
 use crate::engine::{EngineError, lock};
@@ -28,65 +24,55 @@ use crate::log::RebuiltIndex;
 use crate::plan::{PartitionPlan, StepAction, StepContent, hex, sha256};
 use crate::terms::FileError;
 
-/// Bytes of contents that a plan may hold in memory.
-const BUDGET: u64 = 24 << 20;
+const MEMORY_BUDGET_BYTES: u64 = 24 << 20;
 
 const PACK_MAGIC: &[u8; 8] = b"KRCONT01";
 const HASH_LEN: usize = 32;
 const ENTRY_HEADER_LEN: usize = HASH_LEN + 8;
 
 /// The file contents of a plan that is being built.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::engine) struct PlanContents {
     store: Option<PlanStore>,
-    staging: Arc<Mutex<Option<DraftFolder>>>,
-    /// The hashes of the spilled indexes.
-    spilled: Mutex<HashSet<String>>,
-    held: AtomicU64,
+    staging: Arc<Mutex<Option<StagingFolder>>>,
+    spilled_index_hashes: Mutex<HashSet<String>>,
+    bytes_in_memory: AtomicU64,
     budget: u64,
-    /// Whether the plan is never applied, so that the hash of a content is enough.
-    discards: bool,
+    /// Whether bytes over the budget are dropped. The hash is enough for a plan that is never applied.
+    keeps_only_hashes: bool,
 }
 
 impl PlanContents {
     /// Returns an empty collection that spills into `store`, if there is one.
     pub(in crate::engine) fn new(store: Option<PlanStore>) -> Self {
-        Self {
-            store,
-            staging: Arc::default(),
-            spilled: Mutex::default(),
-            held: AtomicU64::new(0),
-            budget: BUDGET,
-            discards: false,
-        }
+        Self { store, budget: MEMORY_BUDGET_BYTES, ..Self::default() }
     }
 
     /// Returns an empty collection that drops the bytes beyond its budget, unless planning reads them again.
     pub(in crate::engine) fn discarding() -> Self {
-        Self { discards: true, ..Self::new(None) }
+        Self { keeps_only_hashes: true, ..Self::new(None) }
     }
 
-    /// Checks whether the plan can use an index that an earlier scan has rebuilt.
-    pub(in crate::engine) fn accepts(&self, index: &RebuiltIndex) -> bool {
+    /// Checks whether the plan can use an index that an earlier scan has rebuilt. A `Stored` index is only a hash, so
+    /// its bytes must be in this plan's staging folder, unless the plan is never applied.
+    pub(in crate::engine) fn can_reuse_index(&self, index: &RebuiltIndex) -> bool {
         let RebuiltIndex::Stored { sha256, .. } = index else {
             return true;
         };
-        let spilled = lock(&self.spilled);
-        self.discards || spilled.contains(sha256)
+        self.keeps_only_hashes || lock(&self.spilled_index_hashes).contains(sha256)
     }
 
     /// Stores a rebuilt index that differs from the one on disk.
     pub(in crate::engine) fn keep_index(&self, bytes: Vec<u8>) -> RebuiltIndex {
         let len = bytes.len() as u64;
-        if self.held.fetch_add(len, Ordering::Relaxed) + len <= self.budget {
+        if self.charge_budget(len) {
             return RebuiltIndex::Bytes(bytes);
         }
         let mut content = StepContent::new(bytes);
         self.spill(&mut content);
         match content.bytes {
             None => {
-                let mut spilled = lock(&self.spilled);
-                spilled.insert(content.sha256.clone());
+                lock(&self.spilled_index_hashes).insert(content.sha256.clone());
                 RebuiltIndex::Stored { len, sha256: content.sha256 }
             }
             Some(bytes) => RebuiltIndex::Bytes(bytes.to_vec()),
@@ -96,7 +82,7 @@ impl PlanContents {
     /// Stores bytes that planning reads again: copied batches, and the indexes of a repaired segment.
     pub(in crate::engine) fn keep_bytes(&self, bytes: Vec<u8>) -> StepContent {
         let mut content = StepContent::new(bytes);
-        if self.held.fetch_add(content.len, Ordering::Relaxed) + content.len > self.budget && !self.discards {
+        if !self.charge_budget(content.len) && !self.keeps_only_hashes {
             self.spill(&mut content);
         }
         content
@@ -116,26 +102,31 @@ impl PlanContents {
     }
 
     /// Accounts for the contents of a partition's steps, and spills those that exceed the budget.
-    pub(in crate::engine) fn keep(&self, plan: &mut PartitionPlan) {
+    pub(in crate::engine) fn keep_step_contents(&self, plan: &mut PartitionPlan) {
         for step in &mut plan.steps {
             if let StepAction::Write { content, .. } = &mut step.action
-                && self.held.fetch_add(content.len, Ordering::Relaxed) + content.len > self.budget
+                && !self.charge_budget(content.len)
             {
                 self.spill(content);
             }
         }
     }
 
-    /// Returns what was spilled.
-    pub(in crate::engine) fn into_staging(self) -> Option<DraftFolder> {
+    /// Returns the folder with the spilled contents, if there are any.
+    pub(in crate::engine) fn into_staging(self) -> Option<StagingFolder> {
         lock(&self.staging).take()
     }
 
-    /// Moves a content's bytes to the state dir. They stay in memory if that fails.
+    /// Counts `len` more bytes as being in memory, even if they do not fit. Returns whether they fit the budget.
+    fn charge_budget(&self, len: u64) -> bool {
+        self.bytes_in_memory.fetch_add(len, Ordering::Relaxed) + len <= self.budget
+    }
+
+    /// Moves a content's bytes to the state dir, or drops them if only hashes are kept. They stay in memory on failure.
     fn spill(&self, content: &mut StepContent) {
-        if self.discards {
+        if self.keeps_only_hashes {
             content.bytes = None;
-            self.held.fetch_sub(content.len, Ordering::Relaxed);
+            self.bytes_in_memory.fetch_sub(content.len, Ordering::Relaxed);
         }
         let Some(store) = &self.store else { return };
         if content.bytes.is_none() {
@@ -143,16 +134,16 @@ impl PlanContents {
         }
         let mut staging = lock(&self.staging);
         if staging.is_none() {
-            *staging = store.stage().ok();
+            *staging = store.create_staging().ok();
         }
         if let Some(staging) = staging.as_ref() {
-            let kept = content.bytes.clone();
+            let bytes_on_failure = content.bytes.clone();
             if let Err(error) = staging.pack.store(content) {
                 tracing::trace!(target: "engine", error = %error.message(), "Keeping a file content in memory");
-                content.bytes = kept;
+                content.bytes = bytes_on_failure;
             }
         }
-        self.held.fetch_sub(content.len, Ordering::Relaxed);
+        self.bytes_in_memory.fetch_sub(content.len, Ordering::Relaxed);
     }
 }
 
@@ -173,26 +164,25 @@ struct PackState {
 
 impl ContentPack {
     pub(in crate::engine) fn create(path: &Path) -> Result<Self, DiskError> {
-        let mut file = files::create_new(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+        let mut file = files::create_new(path, files::PRIVATE_MODE).map_err(DiskError::of(DiskAction::Create, path))?;
         file.write_all(PACK_MAGIC).map_err(DiskError::of(DiskAction::Write, path))?;
         let state = PackState { extents: HashMap::new(), end: PACK_MAGIC.len() as u64 };
         Ok(Self { path: path.to_owned(), file, state: Mutex::new(state) })
     }
 
-    /// Opens a pack and finds its entries.
     pub(in crate::engine) fn open(path: &Path) -> Result<Self, EngineError> {
         let file = File::open(path).map_err(DiskError::of(DiskAction::Open, path))?;
-        let read = |error| DiskError::new(DiskAction::Read, path, error);
-        let len = file.metadata().map_err(read)?.len();
+        let read_error = |error| DiskError::new(DiskAction::Read, path, error);
+        let len = file.metadata().map_err(read_error)?.len();
         let mut magic = [0; PACK_MAGIC.len()];
-        file.read_exact_at(&mut magic, 0).map_err(read)?;
+        file.read_exact_at(&mut magic, 0).map_err(read_error)?;
         if &magic != PACK_MAGIC {
             return Err(EngineError::damaged(path, "it does not begin with KRCONT01"));
         }
         let mut state = PackState { extents: HashMap::new(), end: PACK_MAGIC.len() as u64 };
         while state.end < len {
             let mut header = [0; ENTRY_HEADER_LEN];
-            file.read_exact_at(&mut header, state.end).map_err(read)?;
+            file.read_exact_at(&mut header, state.end).map_err(read_error)?;
             let (hash, size) = header.split_at(HASH_LEN);
             let size = u64::from_be_bytes(size.try_into().unwrap_or_default());
             let start = state.end + ENTRY_HEADER_LEN as u64;
@@ -215,8 +205,8 @@ impl ContentPack {
             return Ok(());
         }
         let mut entry = Vec::with_capacity(ENTRY_HEADER_LEN + bytes.len());
-        let digits = content.sha256.as_bytes().chunks(2);
-        entry.extend(digits.filter_map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()));
+        let hex_pairs = content.sha256.as_bytes().chunks(2);
+        entry.extend(hex_pairs.filter_map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()));
         entry.resize(HASH_LEN, 0);
         entry.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         entry.extend_from_slice(&bytes);
@@ -243,8 +233,8 @@ impl ContentPack {
 
     /// Returns a content's bytes for the planning that has just stored them. Never write these to a log dir.
     fn unchecked_bytes(&self, content: &StepContent) -> Result<Arc<[u8]>, EngineError> {
-        let place = lock(&self.state).extents.get(&content.sha256).copied();
-        let (start, len) = place.ok_or_else(|| self.damaged(content, "missing"))?;
+        let extent = lock(&self.state).extents.get(&content.sha256).copied();
+        let (start, len) = extent.ok_or_else(|| self.damaged(content, "missing"))?;
         let size = usize::try_from(len).map_err(|_| self.damaged(content, "too large"))?;
         let mut bytes: Arc<[u8]> = std::iter::repeat_n(0, size).collect();
         self.file
@@ -257,12 +247,10 @@ impl ContentPack {
         EngineError::damaged(&self.path, &format!("content {}: {cause}", content.sha256))
     }
 
-    /// Updates the path after the file was renamed.
-    pub(in crate::engine) fn renamed(self, path: PathBuf) -> Self {
+    pub(in crate::engine) fn with_path(self, path: PathBuf) -> Self {
         Self { path, ..self }
     }
 
-    /// Makes what was stored durable.
     pub(in crate::engine) fn sync(&self) -> io::Result<()> {
         self.file.sync_all()
     }
@@ -292,8 +280,8 @@ mod tests {
         contents.budget = 0;
         let index = contents.keep_index(vec![1; 60]);
         assert!(matches!(index, RebuiltIndex::Stored { len: 60, .. }));
-        assert!(PlanContents::discarding().accepts(&index));
-        assert!(!PlanContents::new(None).accepts(&index));
+        assert!(PlanContents::discarding().can_reuse_index(&index));
+        assert!(!PlanContents::new(None).can_reuse_index(&index));
         assert!(contents.keep_bytes(vec![1; 60]).bytes.is_some());
     }
 

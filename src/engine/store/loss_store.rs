@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::admin_store::{read, write};
-use super::route_store::key_of;
+use super::admin_store::{read_json, write_json};
+use super::route_store::log_dirs_key;
 use crate::engine::EngineError;
 
 #[derive(Debug)]
@@ -19,14 +19,14 @@ pub(crate) struct LossStore {
 
 impl LossStore {
     pub(crate) fn new(state_dir: &Path, log_dirs: &[PathBuf]) -> Self {
-        Self { path: state_dir.join(format!("losses/logged-{}.json", key_of(log_dirs))) }
+        Self { path: state_dir.join(format!("losses/logged-{}.json", log_dirs_key(log_dirs))) }
     }
 
     pub(crate) fn read<T: DeserializeOwned>(&self) -> Result<Vec<T>, EngineError> {
-        if self.path.exists() { read(&self.path) } else { Ok(Vec::new()) }
+        if self.path.exists() { read_json(&self.path) } else { Ok(Vec::new()) }
     }
 
     pub(crate) fn replace(&self, losses: &[impl Serialize]) -> Result<(), EngineError> {
-        write(&self.path, &losses)
+        write_json(&self.path, &losses)
     }
 }

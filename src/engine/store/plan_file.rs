@@ -18,7 +18,7 @@ use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
-use super::parallel::{LOGS_PER_PIECE, parallel_map};
+use super::parallel::{PARTITIONS_PER_CHUNK, parallel_map};
 use crate::log::Finding;
 use crate::plan::salvage::Salvage;
 use crate::plan::version_source::is_stored_guess;
@@ -28,39 +28,41 @@ use crate::plan::{
 };
 use crate::terms::{KafkaVersion, Offset, TopicPartition};
 
-/// The text of a plan is as large as the plan, so only this much of it is in memory at once.
+/// Only this much JSON text is in memory at once, because all of it would double the memory that a plan takes.
 const MAX_UNPACKED_BYTES: usize = 4 << 20;
-/// A chunk has at most this many steps and stamps, unless a single partition has more.
-const ROWS_PER_CHUNK: usize = 8192;
+/// The limit for one chunk, unless a single partition has more. A stamp is a file's inode, length and mtime.
+const MAX_STEPS_AND_STAMPS: usize = 8192;
 
 /// Serializes a plan, which is unchanged afterwards. A path that is not UTF-8 is an error.
 pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
-    let logs: Vec<_> = plan.log_dirs.iter_mut().map(|dir| std::mem::take(&mut dir.partitions)).collect();
-    let head = packed_line(plan);
-    let mut pieces = Vec::new();
-    for (number, logs) in logs.iter().enumerate() {
-        pieces.extend(chunks(logs).map(|logs| (number, logs)));
+    // The partitions are taken out for a moment, so that the first line lacks them.
+    let by_dir: Vec<_> = plan.log_dirs.iter_mut().map(|dir| std::mem::take(&mut dir.partitions)).collect();
+    let head = pack_line(plan);
+    let mut chunks = Vec::new();
+    for (dir_index, partitions) in by_dir.iter().enumerate() {
+        chunks.extend(file_chunks(partitions).map(|chunk| (dir_index, chunk)));
     }
-    let lines =
-        parallel_map(&pieces, |(number, logs)| packed_line(&(number, logs.iter().map(log_row).collect::<Vec<_>>())));
-    for (dir, logs) in plan.log_dirs.iter_mut().zip(logs) {
-        dir.partitions = logs;
+    let lines = parallel_map(&chunks, |(dir_index, chunk)| {
+        pack_line(&(dir_index, chunk.iter().map(partition_row).collect::<Vec<_>>()))
+    });
+    for (dir, partitions) in plan.log_dirs.iter_mut().zip(by_dir) {
+        dir.partitions = partitions;
     }
     let lines: io::Result<Vec<_>> = std::iter::once(head).chain(lines).collect();
     Ok(lines?.concat())
 }
 
-fn chunks(logs: &[PartitionPlan]) -> impl Iterator<Item = &[PartitionPlan]> {
-    let rows = |log: &PartitionPlan| log.steps.len() + log.stamps.len();
-    logs.chunks(LOGS_PER_PIECE).flat_map(move |piece| {
-        let largest = piece.iter().map(rows).max().unwrap_or(0);
-        piece.chunks((ROWS_PER_CHUNK / largest.max(1)).max(1))
+fn file_chunks(partitions: &[PartitionPlan]) -> impl Iterator<Item = &[PartitionPlan]> {
+    let steps_and_stamps = |partition: &PartitionPlan| partition.steps.len() + partition.stamps.len();
+    partitions.chunks(PARTITIONS_PER_CHUNK).flat_map(move |chunk| {
+        let largest = chunk.iter().map(steps_and_stamps).max().unwrap_or(0);
+        chunk.chunks((MAX_STEPS_AND_STAMPS / largest.max(1)).max(1))
     })
 }
 
 /// Parses only the plan and its log dirs, without their partitions.
 pub(super) fn unpack_head(packed: impl io::Read) -> io::Result<RecoveryPlan> {
-    let plan: RecoveryPlan = serde_json::from_str(&unpacked_line(packed)?)?;
+    let plan: RecoveryPlan = serde_json::from_str(&unpack_line(packed)?)?;
     Ok(RecoveryPlan { is_version_guessed: is_stored_guess(&plan.version_source), ..plan })
 }
 
@@ -71,31 +73,31 @@ pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
         let mut lines = Vec::new();
         let mut bytes = 0;
         while !packed.is_empty() && bytes < MAX_UNPACKED_BYTES {
-            let line = unpacked_line(&mut packed)?;
+            let line = unpack_line(&mut packed)?;
             bytes += line.len();
             lines.push(line);
         }
-        for piece in parallel_map(&lines, |line| read_piece(line)) {
-            let (number, logs) = piece?;
-            let unknown = || io::Error::other(format!("it has no log dir number {number}"));
-            plan.log_dirs.get_mut(number).ok_or_else(unknown)?.partitions.extend(logs);
+        for chunk in parallel_map(&lines, |line| parse_chunk(line)) {
+            let (dir_index, partitions) = chunk?;
+            let unknown = || io::Error::other(format!("it has no log dir number {dir_index}"));
+            plan.log_dirs.get_mut(dir_index).ok_or_else(unknown)?.partitions.extend(partitions);
         }
     }
     Ok(plan)
 }
 
-fn unpacked_line(packed: impl io::Read) -> io::Result<String> {
+fn unpack_line(packed: impl io::Read) -> io::Result<String> {
     let mut line = String::new();
     FrameDecoder::new(packed).read_to_string(&mut line)?;
     Ok(line)
 }
 
-fn read_piece(line: &str) -> serde_json::Result<(usize, Vec<PartitionPlan>)> {
-    let (number, rows): (usize, Vec<PartitionPlanRow>) = serde_json::from_str(line)?;
-    Ok((number, rows.into_iter().map(PartitionPlan::from).collect()))
+fn parse_chunk(line: &str) -> serde_json::Result<(usize, Vec<PartitionPlan>)> {
+    let (dir_index, rows): (usize, Vec<PartitionPlanRow>) = serde_json::from_str(line)?;
+    Ok((dir_index, rows.into_iter().map(PartitionPlan::from).collect()))
 }
 
-fn packed_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
+fn pack_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut line = serde_json::to_vec(value)?;
     line.push(b'\n');
     let frame = FrameInfo::new().block_size(BlockSize::Max64KB);
@@ -106,7 +108,7 @@ fn packed_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
 
 /// The fields that the hash covers, in order. A change to any of them gives a different plan.
 #[derive(Debug, Serialize)]
-struct Hashed<'a> {
+struct HashedPlan<'a> {
     schema: u32,
     kafka_version: KafkaVersion,
     hand_over: HandOver,
@@ -139,9 +141,9 @@ struct HashedDir<'a> {
     salvages: Vec<&'a Salvage>,
 }
 
-/// Returns the SHA-256, in lower-case hex, of ordered steps, stamps, contents, version, hand-over and quarantine.
+/// Returns the SHA-256, in lower-case hex, of everything that decides what an apply does. Findings are left out.
 pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
-    sha256(&text_of(&Hashed {
+    sha256(&json_bytes(&HashedPlan {
         schema: plan.schema,
         kafka_version: plan.kafka_version,
         hand_over: plan.hand_over,
@@ -153,7 +155,7 @@ pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
 }
 
 fn hashed_dir(dir: &crate::plan::LogDirPlan) -> HashedDir<'_> {
-    let pieces: Vec<_> = dir.partitions.chunks(LOGS_PER_PIECE).collect();
+    let chunks: Vec<_> = dir.partitions.chunks(PARTITIONS_PER_CHUNK).collect();
     HashedDir {
         path: &dir.path,
         hand_over: dir.hand_over,
@@ -162,10 +164,10 @@ fn hashed_dir(dir: &crate::plan::LogDirPlan) -> HashedDir<'_> {
         log_starts: dir.log_starts.as_deref(),
         removes_marker: dir.removes_marker,
         stamps: &dir.stamps,
-        partitions: parallel_map(&pieces, |logs| hash_of_logs(logs)),
+        partitions: parallel_map(&chunks, |partitions| hash_chunk(partitions)),
         mends: &dir.mends,
         undo: dir.undo.as_ref(),
-        salvages: dir.partitions.iter().filter_map(|log| log.verdict.salvage()).collect(),
+        salvages: dir.partitions.iter().filter_map(|partition| partition.verdict.salvage()).collect(),
     }
 }
 
@@ -177,22 +179,22 @@ fn entry_rows(entries: &[CheckpointEntry]) -> Vec<(&str, i32, Offset)> {
     rows.collect()
 }
 
-/// Hashes the JSON array of `logs`. Only the text of one partition is in memory at a time.
-fn hash_of_logs(logs: &[PartitionPlan]) -> String {
+/// Hashes the JSON array of `partitions`. Only the text of one partition is in memory at a time.
+fn hash_chunk(partitions: &[PartitionPlan]) -> String {
     let mut digest = Context::new(&SHA256);
     digest.update(b"[");
-    for (index, log) in logs.iter().enumerate() {
+    for (index, plan) in partitions.iter().enumerate() {
         if index > 0 {
             digest.update(b",");
         }
-        let row = (&log.dir_name, log.verdict.is_applied(), step_rows(&log.steps), stamp_rows(&log.stamps));
-        digest.update(&text_of(&row));
+        let row = (&plan.dir_name, plan.verdict.is_applied(), step_rows(&plan.steps), stamp_rows(&plan.stamps));
+        digest.update(&json_bytes(&row));
     }
     digest.update(b"]");
     hex(digest.finish().as_ref())
 }
 
-fn text_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
+fn json_bytes(value: &(impl Serialize + Debug)) -> Vec<u8> {
     // Only a path that is not UTF-8 fails to serialize; its debug form is as unique.
     serde_json::to_vec(value).unwrap_or_else(|_| format!("{value:?}").into_bytes())
 }
@@ -200,7 +202,7 @@ fn text_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
 type StepRow<Text, Action> = (Text, Action, Quarantine, bool, Text);
 type StampRow<Text> = (Text, u64, u64, i64);
 
-/// The deserialized form of [`log_row`].
+/// The deserialized form of [`partition_row`].
 #[derive(Deserialize)]
 struct PartitionPlanRow(
     String,
@@ -216,18 +218,18 @@ struct PartitionPlanRow(
 );
 
 /// Returns a partition's whole plan in the form that [`PartitionPlanRow`] reads.
-fn log_row(log: &PartitionPlan) -> impl Serialize {
+fn partition_row(partition: &PartitionPlan) -> impl Serialize {
     (
-        &log.dir_name,
-        &log.topic_partition,
-        &log.verdict,
-        &log.findings,
-        step_rows(&log.steps),
-        &log.segments,
-        [log.log_start_offset, log.log_end_offset, log.recovery_point, log.high_watermark],
-        log.config,
-        log.scan_bytes,
-        stamp_rows(&log.stamps),
+        &partition.dir_name,
+        &partition.topic_partition,
+        &partition.verdict,
+        &partition.findings,
+        step_rows(&partition.steps),
+        &partition.segments,
+        [partition.log_start_offset, partition.log_end_offset, partition.recovery_point, partition.high_watermark],
+        partition.config,
+        partition.scan_bytes,
+        stamp_rows(&partition.stamps),
     )
 }
 
@@ -303,7 +305,7 @@ mod tests {
 
     #[test]
     fn partitions_round_trip_in_order_within_their_log_dirs() {
-        let counts = [3 * LOGS_PER_PIECE + 1, 0, LOGS_PER_PIECE, 1];
+        let counts = [3 * PARTITIONS_PER_CHUNK + 1, 0, PARTITIONS_PER_CHUNK, 1];
         let mut plan = plan_of(&counts);
         let packed = pack(&mut plan).unwrap();
         assert_eq!(plan, plan_of(&counts));
@@ -316,13 +318,13 @@ mod tests {
         for log in &mut plan.log_dirs[0].partitions {
             log.steps = vec![log.steps[0].clone(); 3000];
         }
-        assert_eq!(chunks(&plan.log_dirs[0].partitions).map(<[_]>::len).collect::<Vec<_>>(), [2, 2, 1]);
+        assert_eq!(file_chunks(&plan.log_dirs[0].partitions).map(<[_]>::len).collect::<Vec<_>>(), [2, 2, 1]);
         assert_eq!(unpack(&pack(&mut plan).unwrap()).unwrap(), plan);
     }
 
     #[test]
     fn a_truncated_file_never_matches_the_plan() {
-        let mut plan = plan_of(&[LOGS_PER_PIECE + 1, 1]);
+        let mut plan = plan_of(&[PARTITIONS_PER_CHUNK + 1, 1]);
         let packed = pack(&mut plan).unwrap();
         let hash = plan_hash(&plan);
         for len in (0..packed.len()).rev().take(400) {
@@ -334,8 +336,8 @@ mod tests {
 
     #[test]
     fn the_hash_covers_every_partition() {
-        let plan = plan_of(&[2 * LOGS_PER_PIECE + 1]);
-        for number in [0, LOGS_PER_PIECE - 1, LOGS_PER_PIECE, 2 * LOGS_PER_PIECE] {
+        let plan = plan_of(&[2 * PARTITIONS_PER_CHUNK + 1]);
+        for number in [0, PARTITIONS_PER_CHUNK - 1, PARTITIONS_PER_CHUNK, 2 * PARTITIONS_PER_CHUNK] {
             let mut other = plan.clone();
             other.log_dirs[0].partitions[number].verdict = Verdict::Refused { cause: String::new() };
             assert_ne!(plan_hash(&other), plan_hash(&plan), "log {number}");

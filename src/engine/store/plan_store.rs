@@ -4,21 +4,18 @@
 //! |---|---|
 //! | `plan.jsonl.lz4` | the plan |
 //! | `contents` | the file contents that its steps write |
-//! | `loss.json` | its loss account |
-//! | `scanned.json` | the change times of the scanned segments |
-//! | `outline.json` | the partitions that a recovery covers, and the plans of those with a loss or a decision |
+//! | `loss.json` | its loss account, which lists the records that the plan deletes |
+//! | `scanned.json` | the change times (`ctime`) of the scanned segments |
+//! | `outline.json` | the partitions that a recovery covers, and the plans of those that are not routine |
 //!
 //! A plan's folder appears atomically: it is filled under a temporary name and then renamed.
 //!
-//! The change times show whether the scan behind a plan still holds, because a plan's stamps miss a write that keeps
-//! the modification time. They are kept beside the plan, because a stored plan must keep its hash.
+//! The change times show whether the scan behind a plan still holds. The plan's own *stamps* (each file's inode, length
+//! and modification time) miss a write that keeps the modification time. The change times are kept beside the plan,
+//! because a stored plan must keep its hash.
 //!
-//! The outline is a cache. Each `status` looks for open decisions, and need not parse thousands of routine partitions
-//! for that.
-//!
-//! A *loss account* lists the records that a plan deletes. A *stamp* is a file's inode, length and modification time,
-//! and a *change time* is its `ctime`. A *decision* is the operator's choice of a repair where Kafka would delete valid
-//! records.
+//! The outline is a cache. Each `status` looks for partitions that wait for the operator to choose a repair, and need
+//! not parse thousands of routine partitions for that.
 
 use std::collections::HashSet;
 use std::fs::File;
@@ -36,26 +33,24 @@ use super::damage_store::{DamageRecord, DamageStore, DamageSubject};
 use super::plan_file::{self, plan_hash};
 use crate::disk::{DiskAction, DiskError, FileVersion, Storage, files, if_exists, release_free_memory};
 use crate::engine::EngineError;
-use crate::engine::job::process::is_alive;
+use crate::engine::job::process::pid_exists;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::log::Finding;
-use crate::plan::loss::{Holders, LossAccount, LossOutlook, Unchecked};
+use crate::plan::loss::{LossAccount, LossOutlook, ReplicaHolders, Unchecked};
 use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, StepAction, StepContent, Verdict};
 
 const PLAN: &str = "plan.jsonl.lz4";
 const CONTENTS: &str = "contents";
 const LOSS: &str = "loss.json";
-pub(super) const STAGING: &str = ".staging-";
-const MIN_PREFIX: usize = 8;
+const OUTLINE: &str = "outline.json";
+const SCANNED: &str = "scanned.json";
+pub(super) const STAGING_PREFIX: &str = ".staging-";
+pub(super) const MIN_HASH_DIGITS: usize = 8;
+/// A plan with fewer routine partitions is read as quickly as its outline.
+const MIN_ROUTINE_PARTITIONS: usize = 500;
 
 /// Makes temporary names unique between threads.
 static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
-
-const OUTLINE: &str = "outline.json";
-/// A plan with fewer routine partitions is read as quickly as its outline.
-const MIN_ROUTINE: usize = 500;
-
-const SCANNED: &str = "scanned.json";
 
 /// A plan that is not stored yet, with the file contents that its steps write.
 #[derive(Debug)]
@@ -64,7 +59,7 @@ pub struct DraftPlan {
     /// The plan's verdicts, findings and steps.
     pub plan: RecoveryPlan,
     /// Contents that did not fit the memory budget, if any.
-    pub(in crate::engine) staging: Option<DraftFolder>,
+    pub(in crate::engine) staging: Option<StagingFolder>,
 }
 
 impl DraftPlan {
@@ -109,7 +104,7 @@ impl StoredPlan {
 
 /// A temporary folder for the contents of a plan that is not stored yet. Dropping it removes the folder.
 #[derive(Debug)]
-pub(in crate::engine) struct DraftFolder {
+pub(in crate::engine) struct StagingFolder {
     dir: RemoveOnDrop,
     pub(in crate::engine) pack: ContentPack,
 }
@@ -136,33 +131,32 @@ impl PlanStore {
         Self { plans: state_dir.join("plans") }
     }
 
-    /// Creates an empty staging folder for a plan's contents.
-    pub(in crate::engine) fn stage(&self) -> Result<DraftFolder, DiskError> {
+    pub(in crate::engine) fn create_staging(&self) -> Result<StagingFolder, DiskError> {
         create_dirs(&self.plans)?;
         let number = NEXT_TEMP_NUMBER.fetch_add(1, Ordering::Relaxed);
-        let dir = self.plans.join(format!("{STAGING}{}-{number}", std::process::id()));
+        let dir = self.plans.join(format!("{STAGING_PREFIX}{}-{number}", std::process::id()));
         create_dirs(&dir)?;
         let path = dir.join(CONTENTS);
         // A dead process with the same id may have left one.
         remove_if_there(&path)?;
         let pack = ContentPack::create(&path)?;
-        Ok(DraftFolder { dir: RemoveOnDrop(dir), pack })
+        Ok(StagingFolder { dir: RemoveOnDrop(dir), pack })
     }
 
     /// Stores a plan durably and returns it; storing the same plan again changes nothing.
     pub fn save(&self, made: DraftPlan) -> Result<StoredPlan, EngineError> {
         self.remove_dead_staging();
         let DraftPlan { mut plan, staging } = made;
-        let staging = staging.map_or_else(|| self.stage(), Ok)?;
+        let staging = staging.map_or_else(|| self.create_staging(), Ok)?;
         for content in contents_of(&mut plan) {
             staging.pack.store(content)?;
         }
         let hash = plan_hash(&plan);
         let folder = self.plans.join(&hash);
         if folder.join(PLAN).exists() {
-            return self.open_again(&hash, plan);
+            return self.reopen_and_refresh(&hash, plan);
         }
-        let DraftFolder { dir, pack } = staging;
+        let StagingFolder { dir, pack } = staging;
         let path = dir.0.join(PLAN);
         write_plan(&path, &mut plan)?;
         pack.sync().map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
@@ -174,38 +168,26 @@ impl PlanStore {
             Err(error) => return Err(DiskError::new(DiskAction::Rename, &dir.0, error).into()),
         }
         tracing::debug!(target: "engine", "Stored plan {hash}");
-        Ok(StoredPlan { hash, plan, pack: pack.renamed(folder.join(CONTENTS)), _in_use: mark_in_use(&folder) })
+        Ok(StoredPlan { hash, plan, pack: pack.with_path(folder.join(CONTENTS)), _in_use: mark_in_use(&folder) })
     }
 
     /// Reopens an already stored plan and refreshes its findings and its modification time. Findings are not part of
     /// the hash and can change, for example when a volume fills up.
-    fn open_again(&self, hash: &str, mut made: RecoveryPlan) -> Result<StoredPlan, EngineError> {
+    fn reopen_and_refresh(&self, hash: &str, mut newer: RecoveryPlan) -> Result<StoredPlan, EngineError> {
         // The stored plan has the same steps and stamps, and two copies of a large one would double the peak memory.
-        for log in made.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
-            (log.steps, log.stamps) = Default::default();
+        for log in newer.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
+            log.steps = Vec::new();
+            log.stamps = Vec::new();
             log.segments.retain(|segment| segment.scanned);
             log.segments.shrink_to_fit();
         }
         release_free_memory();
         let mut stored = self.open(hash)?;
-        for (dir, made) in stored.plan.log_dirs.iter_mut().zip(made.log_dirs) {
-            dir.findings = made.findings;
-            for (log, made) in dir.partitions.iter_mut().zip(made.partitions) {
-                if log.dir_name != made.dir_name {
-                    continue;
-                }
-                log.findings = made.findings;
-                // A scan that skipped batches can give the same steps as a full read, so keep the newer record of what
-                // was read.
-                for scanned in made.segments {
-                    let known = log.segments.iter_mut().rfind(|known| known.base_offset == scanned.base_offset);
-                    if let Some(known) = known {
-                        *known = scanned;
-                    }
-                }
-                // For a partition without applied steps, the hash does not cover the exact verdict.
-                if !log.verdict.is_applied() && !made.verdict.is_applied() {
-                    log.verdict = made.verdict;
+        for (dir, newer_dir) in stored.plan.log_dirs.iter_mut().zip(newer.log_dirs) {
+            dir.findings = newer_dir.findings;
+            for (log, newer_log) in dir.partitions.iter_mut().zip(newer_dir.partitions) {
+                if log.dir_name == newer_log.dir_name {
+                    refresh_unhashed_fields(log, newer_log);
                 }
             }
         }
@@ -223,16 +205,16 @@ impl PlanStore {
         Ok(stored)
     }
 
-    /// Stores the loss account that was shown with a plan. The hash does not cover it, because it depends on the time and
-    /// on the other brokers.
+    /// Stores the loss account that was shown with a plan. The hash does not cover it, because it depends on the time
+    /// and on the other brokers.
     pub(crate) fn save_loss(&self, hash: &str, loss: &LossAccount) -> Result<(), EngineError> {
-        admin_store::write(&self.plans.join(hash).join(LOSS), loss)
+        admin_store::write_json(&self.plans.join(hash).join(LOSS), loss)
     }
 
-    /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
+    /// Returns the stored loss account of a plan, or else one that is derived from the plan alone.
     pub(crate) fn loss_of(&self, stored: &StoredPlan) -> LossAccount {
         self.saved_loss(&stored.hash).unwrap_or_else(|| {
-            let mut loss = LossAccount::of_plan(&stored.plan, LossOutlook::AfterPlan, &|_| Holders::default());
+            let mut loss = LossAccount::of_plan(&stored.plan, LossOutlook::AfterPlan, &|_| ReplicaHolders::default());
             loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
             loss
         })
@@ -250,13 +232,13 @@ impl PlanStore {
 
     /// Returns the stored plan whose hash begins with `prefix`, at least 8 hex digits of any case.
     pub fn find(&self, prefix: &str) -> Result<StoredPlan, EngineError> {
-        let wanted = prefix.to_ascii_lowercase();
-        if wanted.len() < MIN_PREFIX || !wanted.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        let lowercase = prefix.to_ascii_lowercase();
+        if lowercase.len() < MIN_HASH_DIGITS || !lowercase.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(EngineError::BadPlanHash { prefix: prefix.to_owned() });
         }
-        let mut found = self.hashes()?;
-        found.retain(|hash| hash.starts_with(&wanted));
-        match found.as_slice() {
+        let mut matching = self.hashes()?;
+        matching.retain(|hash| hash.starts_with(&lowercase));
+        match matching.as_slice() {
             [hash] => self.open(hash),
             [] => Err(EngineError::NoSuchPlan { prefix: prefix.to_owned(), plans: self.plans.clone() }),
             several => Err(EngineError::AmbiguousPlan { prefix: prefix.to_owned(), count: several.len() }),
@@ -273,7 +255,7 @@ impl PlanStore {
         self.recovery_hashes(log_dirs).filter_map(|hash| self.read(&hash).ok())
     }
 
-    /// Returns the hashes of those plans. It reads only the first line of each plan.
+    /// Returns the hashes of [`Self::recoveries`]. It reads only the first line of each plan.
     fn recovery_hashes<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = String> + 'a {
         let with_time = |hash: String| Some((std::fs::metadata(self.plans.join(&hash)).ok()?.modified().ok()?, hash));
         let mut by_time: Vec<_> = self.hashes().unwrap_or_default().into_iter().filter_map(with_time).collect();
@@ -310,22 +292,24 @@ impl PlanStore {
         let entries = std::fs::read_dir(&self.plans).into_iter().flatten();
         for entry in entries.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            let pid =
-                name.strip_prefix(STAGING).and_then(|rest| rest.split('-').next()).and_then(|pid| pid.parse().ok());
-            if pid.is_some_and(|pid| !is_alive(pid)) {
+            let pid = name
+                .strip_prefix(STAGING_PREFIX)
+                .and_then(|rest| rest.split('-').next())
+                .and_then(|pid| pid.parse().ok());
+            if pid.is_some_and(|pid| !pid_exists(pid)) {
                 tracing::debug!(target: "engine", path = ?entry.path(), "Removing a stale staging folder");
                 let _ = files::remove_dir_all(&entry.path());
             }
         }
     }
 
-    /// Stores the outline of a large recovery, if there is space for it.
+    /// Stores the outline of a large recovery whose partitions are mostly routine. A failure only costs time later.
     pub(crate) fn save_outline(&self, stored: &StoredPlan) {
         let outline = if stored.plan.is_recovery() { outline_of(&stored.plan) } else { Vec::new() };
-        let (routine, others) =
-            outline.iter().fold((0, 0), |sum, dir| (sum.0 + dir.routine.len(), sum.1 + dir.others.len()));
-        if routine >= MIN_ROUTINE.max(others) {
-            let _ = admin_store::write(&self.plans.join(&stored.hash).join(OUTLINE), &outline);
+        let routine: usize = outline.iter().map(|dir| dir.routine.len()).sum();
+        let others: usize = outline.iter().map(|dir| dir.others.len()).sum();
+        if routine >= MIN_ROUTINE_PARTITIONS.max(others) {
+            let _ = admin_store::write_json(&self.plans.join(&stored.hash).join(OUTLINE), &outline);
         }
     }
 
@@ -335,17 +319,17 @@ impl PlanStore {
             .filter_map(|hash| self.side_file(&hash, OUTLINE).or_else(|| Some(outline_of(&self.read(&hash).ok()?))))
     }
 
-    /// Stores the change times of the segments that a plan has scanned. `listed` has the listings from before the scan.
-    pub(crate) fn save_change_times(&self, stored: &StoredPlan, listed: &dyn Storage) -> Result<(), EngineError> {
+    /// Stores the change times of the segments that a plan has scanned. `before_scan` has cached the listings.
+    pub(crate) fn save_change_times(&self, stored: &StoredPlan, before_scan: &dyn Storage) -> Result<(), EngineError> {
         let mut segments = Vec::new();
-        for (log_dir, log) in recovered(&stored.plan) {
-            let names: HashSet<_> = scanned(log).map(|(name, _)| name).collect();
+        for (log_dir, log) in recovered_partitions(&stored.plan) {
+            let names: HashSet<_> = scanned_segments(log).map(|(name, _)| name).collect();
             if names.is_empty() {
                 continue;
             }
             let dir = log_dir.join(&log.dir_name);
             // The job refuses a partition that cannot be listed.
-            let files = listed.list(&dir).into_iter().flatten();
+            let files = before_scan.list(&dir).into_iter().flatten();
             let files = files.filter(|file| names.contains(&file.name));
             segments.extend(files.map(|file| (dir.join(&file.name), file.stat.changed_ns)));
         }
@@ -354,15 +338,30 @@ impl PlanStore {
         }
         let folder = self.plans.join(&stored.hash);
         let contents = change_time(&folder.join(CONTENTS));
-        admin_store::write(&folder.join(SCANNED), &ChangeTimes { contents, segments })
+        admin_store::write_json(&folder.join(SCANNED), &ChangeTimes { contents, segments })
     }
 
+    /// Returns a scanned segment whose change time differs from the stored one, if those times are valid on this host.
     fn changed_segment(&self, hash: &str) -> Option<PathBuf> {
         let times: ChangeTimes = self.side_file(hash, SCANNED)?;
         if times.contents != change_time(&self.plans.join(hash).join(CONTENTS)) {
             return None;
         }
-        times.segments.into_iter().find_map(|(path, then)| (change_time(&path) != Some(then)).then_some(path))
+        times.segments.into_iter().find_map(|(path, saved)| (change_time(&path) != Some(saved)).then_some(path))
+    }
+}
+
+fn refresh_unhashed_fields(stored: &mut PartitionPlan, newer: PartitionPlan) {
+    stored.findings = newer.findings;
+    // A scan that skipped batches can give the same steps as a full read, so keep the newer record of what was read.
+    for scanned in newer.segments {
+        if let Some(older) = stored.segments.iter_mut().rfind(|older| older.base_offset == scanned.base_offset) {
+            *older = scanned;
+        }
+    }
+    // For a partition without applied steps, the hash does not cover the exact verdict.
+    if !stored.verdict.is_applied() && !newer.verdict.is_applied() {
+        stored.verdict = newer.verdict;
     }
 }
 
@@ -385,7 +384,6 @@ fn read_plan(path: &Path) -> Result<RecoveryPlan, EngineError> {
     plan_file::unpack(&packed).map_err(|error| EngineError::damaged(path, &error))
 }
 
-/// Returns every content that the plan's steps write.
 fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut StepContent> {
     plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions).flat_map(|partition| {
         let written = partition.steps.iter_mut().filter_map(|step| match &mut step.action {
@@ -393,7 +391,7 @@ fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut StepContent
             _ => None,
         });
         let salvage = match &mut partition.verdict {
-            Verdict::Salvage(salvage) => Some(salvage.contents()),
+            Verdict::Salvage(salvage) => Some(salvage.new_contents_mut()),
             _ => None,
         };
         written.chain(salvage.into_iter().flatten())
@@ -407,7 +405,7 @@ pub(in crate::engine) fn create_dirs(dir: &Path) -> Result<(), DiskError> {
 
 /// Writes a file with mode 0600 and syncs it.
 pub(in crate::engine) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    let mut file = files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+    let mut file = files::create(path, files::PRIVATE_MODE).map_err(DiskError::of(DiskAction::Create, path))?;
     file.write_all(bytes).and_then(|()| file.sync_all()).map_err(DiskError::of(DiskAction::Write, path))
 }
 
@@ -453,7 +451,7 @@ fn outline_of(plan: &RecoveryPlan) -> Vec<DirOutline> {
         for log in &dir.partitions {
             match log.verdict {
                 Verdict::Skipped { .. } => {}
-                Verdict::Nothing | Verdict::Recover if log.findings.iter().all(Finding::is_quiet) => {
+                Verdict::Nothing | Verdict::Recover if log.findings.iter().all(Finding::is_routine_note) => {
                     outline.routine.push(log.dir_name.clone());
                 }
                 _ => outline.others.push(log.clone()),
@@ -467,7 +465,7 @@ fn outline_of(plan: &RecoveryPlan) -> Vec<DirOutline> {
 /// The change times of the files that a plan has scanned, in nanoseconds.
 #[derive(Serialize, Deserialize)]
 struct ChangeTimes {
-    /// That of the plan's own contents. It differs on a host that was restored from an archive, as all others do.
+    /// That of the plan's `contents` file. If it differs, the host was restored from an archive, and all differ.
     contents: Option<i64>,
     segments: Vec<(PathBuf, i64)>,
 }
@@ -475,12 +473,16 @@ struct ChangeTimes {
 /// Fails if a segment that the plan has scanned was changed, or was found damaged, since.
 ///
 /// The change times do not count for a resumed job: its own steps, and the remedy for its failure, set them too.
-pub(in crate::engine) fn check_scan(state_dir: &Path, stored: &StoredPlan, is_resumed: bool) -> Result<(), String> {
+pub(in crate::engine) fn check_scan_is_current(
+    state_dir: &Path,
+    stored: &StoredPlan,
+    is_resumed: bool,
+) -> Result<(), String> {
     let stale = |path: &Path, how: &str| format!("{} {how} since the plan was made", path.display());
     let damage = DamageStore::open(state_dir, false);
-    for (log_dir, log) in recovered(&stored.plan) {
+    for (log_dir, log) in recovered_partitions(&stored.plan) {
         let mut records = damage.records_in(log_dir, &log.dir_name).iter();
-        if let Some(record) = records.find(|record| contradicts(record, log)) {
+        if let Some(record) = records.find(|record| damage_contradicts_plan(record, log)) {
             let path = log_dir.join(&log.dir_name).join(&record.file.name);
             return Err(stale(&path, "was found damaged"));
         }
@@ -492,21 +494,22 @@ pub(in crate::engine) fn check_scan(state_dir: &Path, stored: &StoredPlan, is_re
 }
 
 /// Checks whether a record is about bytes that the plan takes for valid. A salvage repairs the recorded damage.
-fn contradicts(record: &DamageRecord, log: &PartitionPlan) -> bool {
+fn damage_contradicts_plan(record: &DamageRecord, log: &PartitionPlan) -> bool {
     let DamageSubject::Place { place, .. } = &record.subject else {
         return false;
     };
     let name = &record.file.name;
     let position = place.position.0;
+    let is_same_file_version = log.stamps.contains(&record.file);
+    let is_taken_for_valid = scanned_segments(log).any(|(file, valid_bytes)| file == *name && position < valid_bytes);
     let mut findings = log.findings.iter().filter(|finding| finding.file.as_ref() == Some(name));
-    log.verdict.salvage().is_none()
-        && log.stamps.contains(&record.file)
-        && scanned(log).any(|(file, valid)| file == *name && position < valid)
-        && !findings.any(|finding| finding.position.is_some_and(|at| at.0 <= position))
+    let is_reported = findings.any(|finding| finding.position.is_some_and(|at| at.0 <= position));
+    log.verdict.salvage().is_none() && is_same_file_version && is_taken_for_valid && !is_reported
 }
 
-/// Returns the partitions that a plan recovers in Kafka's place, each with its log dir.
-fn recovered(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
+/// Returns the partitions that a plan recovers in Kafka's place, each with its log dir. `reaches_end` leaves out those
+/// that are skipped, undecided, unreadable or cannot be loaded.
+fn recovered_partitions(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
     let recovers = matches!(plan.act, PlanKind::Recover | PlanKind::Truncate) && plan.undoes.is_none();
     let dirs = if recovers { plan.log_dirs.as_slice() } else { &[] };
     dirs.iter()
@@ -515,7 +518,7 @@ fn recovered(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan
 }
 
 /// Returns the name and the valid bytes of each segment in which the scan found any.
-fn scanned(log: &PartitionPlan) -> impl Iterator<Item = (String, u64)> {
+fn scanned_segments(log: &PartitionPlan) -> impl Iterator<Item = (String, u64)> {
     log.segments.iter().filter_map(|segment| {
         let valid = segment.valid_bytes.filter(|bytes| segment.scanned && *bytes > 0)?;
         Some((segment_file_name(segment.base_offset, FileKind::Log), valid))

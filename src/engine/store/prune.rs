@@ -1,13 +1,13 @@
-//! Deletes old plans, journals and jobs, so that the state dir stays bounded.
+//! Deletes old plans, their journals and the jobs that applied them, so that the state dir stays bounded.
 //!
-//! Whatever an undo, a backup or a resumable job needs stays, and so does anything that cannot be read. The audit log and
-//! the saved settings of a cluster refer to no other file. A deletion that fails is tried again by the next run.
+//! Whatever an undo, a backup or a resumable job needs stays, and so does anything that cannot be read. The audit log
+//! and the saved settings of a cluster refer to no other file. A deletion that fails is tried again by the next run.
 
 use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::path::Path;
 
-use super::plan_store::{STAGING, is_plan_hash};
+use super::plan_store::{STAGING_PREFIX, is_plan_hash};
 use crate::disk::{DiskAction, DiskError, ListedEntry, RealStorage, Storage as _, files, if_exists};
 use crate::engine::backup::journal::{JournalContents, journal_path};
 use crate::engine::{JobOutcome, JobState, JobSummary, jobs_dir, list_jobs};
@@ -31,17 +31,18 @@ pub(crate) fn prune_history(state_dir: &Path) {
     if old_plans.is_empty() && old_jobs.is_empty() {
         return;
     }
-    let Ok(all) = list_jobs(state_dir) else {
+    let Ok(summaries) = list_jobs(state_dir) else {
         return;
     };
-    let needed = needed_jobs(state_dir, &all);
-    let readable: BTreeSet<&String> = all.iter().map(|job| &job.id.0).collect();
+    let needed = needed_jobs(state_dir, &summaries);
+    let readable_ids: BTreeSet<&String> = summaries.iter().map(|job| &job.id.0).collect();
     for id in old_jobs {
         let dir = jobs.join(&id);
         let is_needed = needed.iter().any(|job| job.id.0 == id);
         let spec = dir.join("spec.json");
-        // Without its spec, the rest of a job is not taken for one that was killed.
-        if !is_needed && (readable.contains(&id) || is_missing(&spec) && dir.join("pid").exists()) {
+        let is_half_deleted = || is_missing(&spec) && dir.join("pid").exists();
+        if !is_needed && (readable_ids.contains(&id) || is_half_deleted()) {
+            // The spec is deleted first, so that the rest of the folder is not taken for a job that was killed.
             log_failure(remove_file(&spec).and_then(|()| remove_folder(&dir)));
         }
     }
@@ -52,18 +53,20 @@ pub(crate) fn prune_history(state_dir: &Path) {
     }
 }
 
-/// Deletes the oldest files in a directory of unapplied plans for a running cluster, or of their loss accounts.
+/// Deletes all but the newest `MAX_ADMIN_PLANS` files in `dir`. It holds either the unapplied plans for a running
+/// cluster, or the lists of the records that those plans would lose.
 pub(super) fn prune_admin_plans(dir: &Path) {
     for file in newest_first(dir).iter().skip(MAX_ADMIN_PLANS) {
         log_failure(remove_file(&dir.join(&file.name)));
     }
 }
 
-/// Returns the jobs that are running or can be resumed, and the last one that changed each set of log dirs. That one
-/// shows whether an earlier interruption still matters.
+/// Returns the jobs that are running or can be resumed, and the last one that changed each set of log dirs, which shows
+/// whether an earlier interruption still matters. `jobs` has the oldest first. A job's `also_locked` names its log
+/// dirs.
 fn needed_jobs<'a>(state_dir: &Path, jobs: &'a [JobSummary]) -> Vec<&'a JobSummary> {
-    let mut log_dirs = BTreeSet::new();
-    let mut plans = BTreeSet::new();
+    let mut seen_log_dirs = BTreeSet::new();
+    let mut seen_plans = BTreeSet::new();
     let is_needed = |job: &&'a JobSummary| {
         let is_finished = match job.state {
             JobState::Running => return true,
@@ -71,9 +74,10 @@ fn needed_jobs<'a>(state_dir: &Path, jobs: &'a [JobSummary]) -> Vec<&'a JobSumma
             JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. }) => true,
             JobState::Ended(_) | JobState::Killed => false,
         };
-        let is_last_run = plans.insert(&job.spec.plan);
-        log_dirs.insert(&job.spec.also_locked)
-            || is_last_run && !is_finished && journal_may(state_dir, &job.spec.plan, JournalContents::is_interrupted)
+        let is_last_of_plan = seen_plans.insert(&job.spec.plan);
+        let is_last_on_log_dirs = seen_log_dirs.insert(&job.spec.also_locked);
+        let may_be_interrupted = || journal_may_match(state_dir, &job.spec.plan, JournalContents::is_interrupted);
+        is_last_on_log_dirs || is_last_of_plan && !is_finished && may_be_interrupted()
     };
     jobs.iter().rev().filter(is_needed).collect()
 }
@@ -85,21 +89,22 @@ fn remove_unused_plan(state_dir: &Path, plans: &Path, hash: &str) -> Result<(), 
         return Ok(());
     };
     let is_needed = |journal: &JournalContents| {
-        let backup = journal.begin.quarantine.as_ref();
-        journal.is_interrupted() || backup.is_some_and(|dir| journal.purged.is_none() || !is_missing(dir))
+        // The quarantine dir holds the plan's backup. It counts until it was purged and is really gone.
+        let has_backup = |quarantine: &Path| journal.purged_at.is_none() || !is_missing(quarantine);
+        journal.is_interrupted() || journal.latest_run.quarantine.as_deref().is_some_and(has_backup)
     };
-    if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) || journal_may(state_dir, hash, is_needed) {
+    if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) || journal_may_match(state_dir, hash, is_needed) {
         return Ok(());
     }
     remove_file(&journal_path(state_dir, hash))?;
-    // The plan disappears whole. After a kill, the next save removes the rest.
-    let renamed = plans.join(format!("{STAGING}{}-{hash}", std::process::id()));
+    // The rename removes the plan atomically. If krescue is killed, the next save deletes the staging folder.
+    let renamed = plans.join(format!("{STAGING_PREFIX}{}-{hash}", std::process::id()));
     RealStorage.rename(&folder, &renamed)?;
     remove_folder(&renamed)
 }
 
 /// Checks whether a plan has a journal that passes `test` or cannot be read.
-fn journal_may(state_dir: &Path, hash: &str, test: impl Fn(&JournalContents) -> bool) -> bool {
+fn journal_may_match(state_dir: &Path, hash: &str, test: impl Fn(&JournalContents) -> bool) -> bool {
     JournalContents::read(state_dir, hash).map_or(true, |journal| journal.as_ref().is_some_and(test))
 }
 
@@ -123,7 +128,7 @@ fn old_folders(dir: &Path) -> Vec<String> {
 }
 
 fn newest_first(dir: &Path) -> Vec<ListedEntry> {
-    // `list` may return a listing that this command has cached.
+    // `|_| false` leaves no entry out.
     let (mut entries, _) = RealStorage.list_sparing(dir, |_| false).unwrap_or_default();
     entries.order_by_key(|file| file.stat.mtime_ns);
     entries.reverse();

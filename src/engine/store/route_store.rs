@@ -4,15 +4,15 @@
 //!
 //! | File | Lifetime |
 //! |---|---|
-//! | `STATE/routes/limits.json` | It holds each limit until that is sent or dropped. |
-//! | `STATE/routes/run-KEY.json` | from the confirmation of a route to its end. The key is a checksum of the log dirs. |
+//! | `STATE/routes/limits.json` | each limit, until it is sent or dropped |
+//! | `STATE/routes/run-KEY.json` | from a route's confirmation to its end. The key is a checksum of the log dirs. |
 
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::admin_store::{read, remove, write};
+use super::admin_store::{read_json, remove, write_json};
 use crate::engine::EngineError;
 use crate::plan::{PendingLimit, RunRecord};
 
@@ -36,8 +36,7 @@ impl RouteStore {
         Self { dir: state_dir.join(DIR) }
     }
 
-    /// Checks whether a route has ever stored something in `state_dir`.
-    pub(crate) fn is_in(state_dir: &Path) -> bool {
+    pub(crate) fn exists_in(state_dir: &Path) -> bool {
         state_dir.join(DIR).exists()
     }
 
@@ -47,33 +46,33 @@ impl RouteStore {
         Ok(saved.filter(|saved| saved.cluster_id.as_deref() == cluster_id).map(|saved| saved.limit).collect())
     }
 
-    /// Keeps `limits` in place of any earlier ones for their topics.
-    pub(crate) fn keep_limits(&self, cluster_id: Option<&str>, limits: &[PendingLimit]) -> Result<(), EngineError> {
-        let mut all = self.saved_limits()?;
-        all.retain(|saved| !limits.iter().any(|limit| saved.is_for(cluster_id, &limit.topic)));
+    /// Saves `limits` in place of any earlier ones for their topics.
+    pub(crate) fn save_limits(&self, cluster_id: Option<&str>, limits: &[PendingLimit]) -> Result<(), EngineError> {
+        let mut all_limits = self.saved_limits()?;
+        all_limits.retain(|saved| !limits.iter().any(|limit| saved.is_for(cluster_id, &limit.topic)));
         let saved =
             |limit: &PendingLimit| SavedLimit { cluster_id: cluster_id.map(str::to_owned), limit: limit.clone() };
-        all.extend(limits.iter().map(saved));
-        write(&self.dir.join(LIMITS), &all)
+        all_limits.extend(limits.iter().map(saved));
+        write_json(&self.dir.join(LIMITS), &all_limits)
     }
 
     /// Forgets the limit of `topic`. Returns whether it had one.
     pub(crate) fn drop_limit(&self, cluster_id: Option<&str>, topic: &str) -> Result<bool, EngineError> {
-        let mut all = self.saved_limits()?;
-        let had_limit = all.extract_if(.., |saved| saved.is_for(cluster_id, topic)).count() > 0;
+        let mut all_limits = self.saved_limits()?;
+        let had_limit = all_limits.extract_if(.., |saved| saved.is_for(cluster_id, topic)).count() > 0;
         if had_limit {
-            write(&self.dir.join(LIMITS), &all)?;
+            write_json(&self.dir.join(LIMITS), &all_limits)?;
         }
         Ok(had_limit)
     }
 
     /// Returns the record of an unfinished run. It only informs, so one that cannot be read counts as none.
-    pub(crate) fn run(&self, log_dirs: &[PathBuf]) -> Option<RunRecord> {
-        read(&self.run_file(log_dirs)).ok()
+    pub(crate) fn unfinished_run(&self, log_dirs: &[PathBuf]) -> Option<RunRecord> {
+        read_json(&self.run_file(log_dirs)).ok()
     }
 
-    pub(crate) fn keep_run(&self, log_dirs: &[PathBuf], record: &RunRecord) -> Result<(), EngineError> {
-        write(&self.run_file(log_dirs), record)
+    pub(crate) fn save_run(&self, log_dirs: &[PathBuf], record: &RunRecord) -> Result<(), EngineError> {
+        write_json(&self.run_file(log_dirs), record)
     }
 
     pub(crate) fn end_run(&self, log_dirs: &[PathBuf]) -> Result<(), EngineError> {
@@ -82,11 +81,11 @@ impl RouteStore {
 
     fn saved_limits(&self) -> Result<Vec<SavedLimit>, EngineError> {
         let path = self.dir.join(LIMITS);
-        if path.exists() { read(&path) } else { Ok(Vec::new()) }
+        if path.exists() { read_json(&path) } else { Ok(Vec::new()) }
     }
 
     fn run_file(&self, log_dirs: &[PathBuf]) -> PathBuf {
-        self.dir.join(format!("run-{}.json", key_of(log_dirs)))
+        self.dir.join(format!("run-{}.json", log_dirs_key(log_dirs)))
     }
 }
 
@@ -97,7 +96,7 @@ impl SavedLimit {
 }
 
 /// Returns the part of a file name that tells the brokers of one state dir apart.
-pub(super) fn key_of(log_dirs: &[PathBuf]) -> String {
+pub(super) fn log_dirs_key(log_dirs: &[PathBuf]) -> String {
     let key = log_dirs.iter().fold(0, |sum, dir| crc32c::crc32c_append(sum, dir.as_os_str().as_bytes()));
     format!("{key:08x}")
 }

@@ -36,8 +36,7 @@ impl SkippedSegment {
         state_dir.join(FOLDER).join(format!("{name}.json"))
     }
 
-    /// Checks whether Kafka has deleted the segment.
-    fn is_gone(&self) -> bool {
+    fn is_segment_deleted(&self) -> bool {
         RealStorage.stat(&self.segment_path()).is_err_and(|error| error.is_not_found())
     }
 }
@@ -45,7 +44,7 @@ impl SkippedSegment {
 #[derive(Debug)]
 pub(crate) struct SkippedStore {
     state_dir: PathBuf,
-    /// They are sorted by the names of their partitions.
+    /// The records are sorted by partition dir name, for a binary search.
     records: Vec<SkippedSegment>,
 }
 
@@ -60,19 +59,20 @@ impl SkippedStore {
 
     /// Returns the segments in `log_dirs` that still exist.
     pub(crate) fn unchecked_in(mut self, log_dirs: &[PathBuf]) -> Vec<SkippedSegment> {
-        self.records.retain(|record| log_dirs.contains(&record.log_dir) && !record.is_gone());
+        self.records.retain(|record| log_dirs.contains(&record.log_dir) && !record.is_segment_deleted());
         self.records
     }
 
-    /// Records what `plan` has skipped and Kafka will not read either.
+    /// Records the segments that `plan` has skipped. A log dir without a hand-over (new recovery points or a clean
+    /// shutdown marker) is left out, because Kafka scans those segments itself.
     pub(in crate::engine) fn add(state_dir: &Path, plan: &RecoveryPlan) -> Result<(), DiskError> {
         let mut records = Vec::new();
         for dir in plan.log_dirs.iter().filter(|dir| dir.hand_over != HandOver::None) {
-            for log in dir.partitions.iter().filter(|log| log.verdict.reaches_end()) {
-                let skipped = log.segments.iter().filter(|segment| segment.skipped_bytes() > 0);
+            for partition in dir.partitions.iter().filter(|partition| partition.verdict.reaches_end()) {
+                let skipped = partition.segments.iter().filter(|segment| segment.skipped_bytes() > 0);
                 records.extend(skipped.map(|segment| SkippedSegment {
                     log_dir: dir.path.clone(),
-                    dir_name: log.dir_name.clone(),
+                    dir_name: partition.dir_name.clone(),
                     base_offset: segment.base_offset,
                     bytes: segment.skipped_bytes(),
                 }));
@@ -81,8 +81,8 @@ impl SkippedStore {
         if records.is_empty() {
             return Ok(());
         }
-        let known = Self::open(state_dir);
-        known.records.iter().filter(|record| record.is_gone()).for_each(|record| known.remove(record));
+        let store = Self::open(state_dir);
+        store.records.iter().filter(|record| record.is_segment_deleted()).for_each(|record| store.remove(record));
         create_dirs(&state_dir.join(FOLDER))?;
         for record in records {
             let path = record.record_path(state_dir);
@@ -104,7 +104,7 @@ impl SkippedStore {
         }
     }
 
-    /// A record that cannot be removed only causes another check.
+    /// Deletes a record's file. A failure is ignored, because it only causes another check.
     fn remove(&self, record: &SkippedSegment) {
         let _ = files::remove_file(&record.record_path(&self.state_dir));
     }

@@ -1,4 +1,4 @@
-//! Stores the results of `verify` for each partition, so that an interrupted run can resume.
+//! Stores the results of `krescue verify` as one JSON line for each partition, so that an interrupted run can resume.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -31,7 +31,7 @@ pub struct VerifiedLog {
 #[derive(Debug)]
 pub struct VerifyStore {
     path: PathBuf,
-    known: HashMap<(PathBuf, String), VerifiedLog>,
+    earlier_results: HashMap<(PathBuf, String), VerifiedLog>,
     file: File,
 }
 
@@ -39,41 +39,39 @@ impl VerifyStore {
     /// Opens the results for `log_dirs`. Without `resume`, earlier results are discarded. Lines that do not parse are
     /// skipped, because a killed run can leave a partial line.
     pub fn open(state_dir: &Path, log_dirs: &[PathBuf], resume: bool) -> Result<Self, EngineError> {
-        let mut paths = Vec::new();
+        let mut joined_paths = Vec::new();
         for dir in log_dirs {
-            paths.extend(dir.as_os_str().as_encoded_bytes());
-            paths.push(0);
+            joined_paths.extend(dir.as_os_str().as_encoded_bytes());
+            joined_paths.push(0);
         }
-        let name = sha256(&paths);
+        let name = sha256(&joined_paths);
         let folder = state_dir.join("verify");
         create_dirs(&folder)?;
         let path = folder.join(format!("{}.jsonl", name.get(..16).unwrap_or(&name)));
-        let mut known = HashMap::new();
+        let mut earlier_results = HashMap::new();
         if resume && let Ok(file) = File::open(&path) {
             for line in BufReader::new(file).split(b'\n').map_while(Result::ok) {
                 if let Ok(log) = serde_json::from_slice::<VerifiedLog>(&line) {
-                    known.insert((log.log_dir.clone(), log.dir_name.clone()), log);
+                    earlier_results.insert((log.log_dir.clone(), log.dir_name.clone()), log);
                 }
             }
         }
-        let file = if resume { files::append(&path) } else { files::create(&path, files::PRIVATE) };
+        let file = if resume { files::open_append(&path) } else { files::create(&path, files::PRIVATE_MODE) };
         let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
-        Ok(Self { path, known, file })
+        Ok(Self { path, earlier_results, file })
     }
 
     /// Returns a partition's stored result if its files still have the same `stamp`.
     pub fn known(&self, log_dir: &Path, dir_name: &str, stamp: &str) -> Option<&VerifiedLog> {
-        let log = self.known.get(&(log_dir.to_owned(), dir_name.to_owned()))?;
+        let log = self.earlier_results.get(&(log_dir.to_owned(), dir_name.to_owned()))?;
         (log.stamp == stamp).then_some(log)
     }
 
     pub fn add(&mut self, log: &VerifiedLog) -> Result<(), EngineError> {
         // The leading newline terminates a partial line of a killed run.
         let line = serde_json::to_string(log).unwrap_or_default();
-        Ok(self
-            .file
-            .write_all(format!("\n{line}\n").as_bytes())
-            .map_err(DiskError::of(DiskAction::Write, &self.path))?)
+        let written = self.file.write_all(format!("\n{line}\n").as_bytes());
+        Ok(written.map_err(DiskError::of(DiskAction::Write, &self.path))?)
     }
 }
 

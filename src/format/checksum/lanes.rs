@@ -44,7 +44,7 @@ pub(crate) fn crc32c_each(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     if is_x86_feature_detected!("sse4.2") {
         #[expect(unsafe_code, reason = "the CPU features were detected at run time")]
         // SAFETY: the function is safe code, compiled for SSE 4.2, which this processor has.
-        return unsafe { interleaved(pieces) };
+        return unsafe { crc32c_interleaved(pieces) };
     }
     pieces.map(crc32c::crc32c)
 }
@@ -52,15 +52,15 @@ pub(crate) fn crc32c_each(pieces: [&[u8]; LANES]) -> [u32; LANES] {
 /// Returns the CRC-32C of each buffer, using only the CRC instruction.
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "sse4.2")]
-pub(super) fn interleaved(pieces: [&[u8]; LANES]) -> [u32; LANES] {
+pub(super) fn crc32c_interleaved(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     use std::arch::x86_64::_mm_crc32_u64;
 
     // Unrolled by hand: `map` and `zip` are compiled without SSE 4.2, and a size-optimized build does not inline them.
-    let [of_a, of_b, of_c, of_d] = pieces;
-    let a = of_a.as_chunks::<WORD>().0;
-    let b = of_b.as_chunks::<WORD>().0;
-    let c = of_c.as_chunks::<WORD>().0;
-    let d = of_d.as_chunks::<WORD>().0;
+    let [bytes_a, bytes_b, bytes_c, bytes_d] = pieces;
+    let a = bytes_a.as_chunks::<WORD>().0;
+    let b = bytes_b.as_chunks::<WORD>().0;
+    let c = bytes_c.as_chunks::<WORD>().0;
+    let d = bytes_d.as_chunks::<WORD>().0;
     let [mut sum_a, mut sum_b, mut sum_c, mut sum_d] = [u64::from(u32::MAX); LANES];
     let words = a.len().min(b.len()).min(c.len()).min(d.len());
     #[expect(clippy::indexing_slicing, reason = "the index is below the shortest length")]
@@ -72,10 +72,10 @@ pub(super) fn interleaved(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     }
     let done = WORD * words;
     [
-        finish(sum_a, of_a.get(done..).unwrap_or_default()),
-        finish(sum_b, of_b.get(done..).unwrap_or_default()),
-        finish(sum_c, of_c.get(done..).unwrap_or_default()),
-        finish(sum_d, of_d.get(done..).unwrap_or_default()),
+        finish(sum_a, bytes_a.get(done..).unwrap_or_default()),
+        finish(sum_b, bytes_b.get(done..).unwrap_or_default()),
+        finish(sum_c, bytes_c.get(done..).unwrap_or_default()),
+        finish(sum_d, bytes_d.get(done..).unwrap_or_default()),
     ]
 }
 
@@ -87,7 +87,7 @@ pub(super) fn finish(mut sum: u64, rest: &[u8]) -> u32 {
     use std::arch::x86_64::{_mm_crc32_u8, _mm_crc32_u16, _mm_crc32_u32, _mm_crc32_u64};
 
     if rest.len() >= LONG_REST {
-        return crc32c::crc32c_append(!low(sum), rest);
+        return crc32c::crc32c_append(!low_half(sum), rest);
     }
     let (words, rest) = rest.as_chunks::<WORD>();
     for bytes in words {
@@ -96,7 +96,7 @@ pub(super) fn finish(mut sum: u64, rest: &[u8]) -> u32 {
     // Each step depends on the previous one, so use at most three steps instead of seven.
     let (four, rest) = rest.as_chunks::<4>();
     let (two, one) = rest.as_chunks::<2>();
-    let mut sum = low(sum);
+    let mut sum = low_half(sum);
     for bytes in four {
         sum = _mm_crc32_u32(sum, u32::from_be_bytes(*bytes).swap_bytes());
     }
@@ -119,7 +119,7 @@ pub(super) fn word(bytes: [u8; WORD]) -> u64 {
 #[cfg(target_arch = "x86_64")]
 #[expect(clippy::cast_possible_truncation, reason = "the instruction leaves the upper half zero")]
 #[inline]
-pub(super) fn low(sum: u64) -> u32 {
+pub(super) fn low_half(sum: u64) -> u32 {
     sum as u32
 }
 
@@ -173,7 +173,7 @@ mod tests {
         if is_x86_feature_detected!("sse4.2") {
             #[expect(unsafe_code, reason = "the CPU features were detected at run time")]
             // SAFETY: as in `crc32c_each`.
-            let by_instruction = unsafe { interleaved(pieces) };
+            let by_instruction = unsafe { crc32c_interleaved(pieces) };
             assert_eq!(by_instruction, expected);
         }
     }

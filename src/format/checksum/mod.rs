@@ -7,9 +7,6 @@
 mod folding;
 mod lanes;
 #[cfg(target_arch = "x86_64")]
-mod narrow_folding;
-mod wide;
-#[cfg(target_arch = "x86_64")]
 mod wide_folding;
 
 pub(crate) use lanes::{LANES, crc32c_each};
@@ -23,25 +20,37 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 /// Continues the CRC-32C `crc` with `bytes`. Start with a `crc` of 0.
 #[inline]
 pub(crate) fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
-    if bytes.len() > side_by_side_up_to()
-        && let Some(crc) = wide::crc32c_append(crc, bytes)
-    {
-        return crc;
+    #[cfg(all(feature = "crc-fast", target_arch = "x86_64"))]
+    if bytes.len() > max_len_for_lanes() && uses_crc_fast() {
+        let mut digest = crc_fast::Digest::new_with_init_state(crc_fast::CrcAlgorithm::Crc32Iscsi, u64::from(!crc));
+        digest.update(bytes);
+        if let Ok(crc) = u32::try_from(digest.finalize()) {
+            return crc;
+        }
     }
     #[cfg(target_arch = "x86_64")]
-    if narrow_folding::is_supported() {
+    if folding::can_append_in_pieces() {
         #[expect(unsafe_code, reason = "the CPU features were detected at run time")]
         // SAFETY: the function only requires its target features, which were detected above.
-        return unsafe { narrow_folding::append_in_pieces(crc, bytes) };
+        return unsafe { folding::append_in_pieces(crc, bytes) };
     }
     crc32c::crc32c_append(crc, bytes)
+}
+
+/// Returns whether long buffers go to the optional `crc-fast` crate, which is faster only on CPUs with AVX-512.
+#[inline]
+fn uses_crc_fast() -> bool {
+    #[cfg(all(feature = "crc-fast", target_arch = "x86_64"))]
+    return is_x86_feature_detected!("avx512vl") && is_x86_feature_detected!("vpclmulqdq");
+    #[cfg(not(all(feature = "crc-fast", target_arch = "x86_64")))]
+    false
 }
 
 /// Returns the length in bytes up to which [`crc32c_each`] is faster than checking the buffers one by one.
 #[expect(clippy::inline_always, reason = "it runs for each batch, and a size-optimized build would call it")]
 #[inline(always)]
-pub(crate) fn side_by_side_up_to() -> usize {
-    match (wide::is_supported(), lanes::uses_avx512()) {
+pub(crate) fn max_len_for_lanes() -> usize {
+    match (uses_crc_fast(), lanes::uses_avx512()) {
         (true, true) => 4 << 10,
         (true, false) => 512,
         (false, _) => 16 << 10,

@@ -20,7 +20,7 @@ use super::{Compression, DecompressError, Lz4Header};
 use crate::format::cursor::Cursor;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
-const PLAIN: u32 = 0x8000_0000;
+const UNCOMPRESSED_BIT: u32 = 0x8000_0000;
 
 pub(super) fn decompress(bytes: &[u8], header: Lz4Header, cap: usize) -> Result<Vec<u8>, DecompressError> {
     let mut cursor = Cursor::new(bytes);
@@ -65,6 +65,7 @@ impl Frame {
         }
         let descriptor = cursor.rest();
         let [flags, block] = cursor.array().map_err(corrupt)?;
+        // Kafka requires version 1, independent blocks, and zeros in the two lowest bits.
         if flags & 0xe3 != 0x60 {
             return Err(corrupt(format_args!("frame flags {flags:#04x} are not supported")));
         }
@@ -86,7 +87,7 @@ impl Frame {
 
     fn next_block<'a>(&self, cursor: &mut Cursor<'a>) -> Result<Option<Block<'a>>, DecompressError> {
         let word = u32_from_le(cursor.array().map_err(corrupt)?);
-        let size = usize::try_from(word & !PLAIN).map_err(corrupt)?;
+        let size = usize::try_from(word & !UNCOMPRESSED_BIT).map_err(corrupt)?;
         if size == 0 {
             if self.flags & Self::CONTENT_CHECKSUM != 0 {
                 cursor.bytes(4).map_err(corrupt)?;
@@ -101,7 +102,7 @@ impl Frame {
         if has_checksum && u32_from_le(cursor.array().map_err(corrupt)?) != xxh32(bytes) {
             return Err(corrupt("block's checksum does not match"));
         }
-        Ok(Some(if word & PLAIN == 0 { Block::Packed(bytes) } else { Block::Plain(bytes) }))
+        Ok(Some(if word & UNCOMPRESSED_BIT == 0 { Block::Packed(bytes) } else { Block::Plain(bytes) }))
     }
 }
 

@@ -131,7 +131,7 @@ pub(crate) fn compress(codec: Compression, plain: &[u8]) -> Option<Vec<u8>> {
             encoder.write_all(plain).ok()?;
             encoder.finish().ok()?
         }
-        Compression::Zstd => compress_zstd(plain)?,
+        Compression::Zstd => zstd::bulk::compress(plain, ZSTD_LEVEL).ok()?,
     };
     if packed.len() >= plain.len() || decompress(codec, Lz4Header::Checked, &packed, plain.len()).ok()? != plain {
         return None;
@@ -159,10 +159,6 @@ fn decompress_zstd(bytes: &[u8], cap: usize) -> Result<Vec<u8>, DecompressError>
     let mut out = Vec::new();
     read_capped(Compression::Zstd, decoder, &mut out, cap)?;
     Ok(out)
-}
-
-fn compress_zstd(plain: &[u8]) -> Option<Vec<u8>> {
-    zstd::bulk::compress(plain, ZSTD_LEVEL).ok()
 }
 
 /// Appends the output of `reader` to `out`, and fails if `out` would exceed `cap`.
@@ -288,9 +284,9 @@ pub(crate) mod tests {
 
     #[test]
     fn frames_are_joined_and_skippable_ones_skipped() {
-        let mut bytes = compress_zstd(b"one").unwrap();
+        let mut bytes = zstd::bulk::compress(b"one", ZSTD_LEVEL).unwrap();
         bytes.extend([0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 9, 9]);
-        bytes.extend(compress_zstd(b", two").unwrap());
+        bytes.extend(zstd::bulk::compress(b", two", ZSTD_LEVEL).unwrap());
         assert_eq!(decompress_zstd(&bytes, 100), Ok(b"one, two".to_vec()));
     }
 }

@@ -53,14 +53,14 @@ impl fmt::Display for Voter {
 /// Decodes the value of a `KRAFT_VERSION`: the version of KRaft's own protocol; 1 lets voters change.
 pub fn decode_kraft_version(value: &[u8]) -> Result<i16, FormatError> {
     let mut cursor = Cursor::new(value);
-    cursor.i16()?;
+    let _version = cursor.i16()?;
     cursor.i16()
 }
 
 /// Decodes the value of a `KRAFT_VOTERS` (KIP-853).
 pub fn decode_voters(value: &[u8]) -> Result<Vec<Voter>, FormatError> {
     let mut cursor = Cursor::new(value);
-    cursor.i16()?;
+    let _version = cursor.i16()?;
     cursor.compact_array(|cursor| {
         let id = cursor.i32()?;
         let directory_id = cursor.uuid()?;
@@ -71,8 +71,8 @@ pub fn decode_voters(value: &[u8]) -> Result<Vec<Voter>, FormatError> {
             cursor.skip_tagged_fields()?;
             Ok((name, host, port))
         })?;
-        cursor.i16()?;
-        cursor.i16()?;
+        let _min_supported_version = cursor.i16()?;
+        let _max_supported_version = cursor.i16()?;
         cursor.skip_tagged_fields()?;
         cursor.skip_tagged_fields()?;
         Ok(Voter { id, directory_id, endpoints })
@@ -82,14 +82,14 @@ pub fn decode_voters(value: &[u8]) -> Result<Vec<Voter>, FormatError> {
 /// Decodes the value of a `LEADER_CHANGE`, without the lists of voters.
 pub fn decode_leader_change(value: &[u8]) -> Result<LeaderChange, FormatError> {
     let mut cursor = Cursor::new(value);
-    cursor.i16()?;
+    let _version = cursor.i16()?;
     Ok(LeaderChange { leader_id: cursor.i32()? })
 }
 
 /// Decodes the value of a `SNAPSHOT_HEADER`.
 pub fn decode_snapshot_header(value: &[u8]) -> Result<SnapshotHeader, FormatError> {
     let mut cursor = Cursor::new(value);
-    cursor.i16()?;
+    let _version = cursor.i16()?;
     Ok(SnapshotHeader { last_contained_log_timestamp: Timestamp(cursor.i64()?) })
 }
 

@@ -21,10 +21,10 @@ pub struct RecordType {
 }
 
 impl RecordType {
-    /// For an undecoded record, returns whether its type is unknown, or is a decoded type in an unknown version.
+    /// Checks whether a [`MetadataRecord::Other`] is too new for krescue, and not just of a type that it does not need.
     pub(crate) fn is_unknown(self) -> bool {
-        const DECODED: [u32; 16] = [0, 1, 2, 3, 4, 5, 7, 8, 9, 12, 14, 17, 23, 24, 25, 28];
-        DECODED.contains(&self.key) || record_type_name(self.key).is_none()
+        const DECODED_KEYS: [u32; 16] = [0, 1, 2, 3, 4, 5, 7, 8, 9, 12, 14, 17, 23, 24, 25, 28];
+        DECODED_KEYS.contains(&self.key) || record_type_name(self.key).is_none()
     }
 }
 
@@ -177,7 +177,7 @@ pub enum ResourceType {
 }
 
 impl ResourceType {
-    fn of(code: i8) -> Self {
+    fn from_code(code: i8) -> Self {
         match code {
             2 => Self::Topic,
             4 => Self::Broker,
@@ -251,7 +251,7 @@ pub struct PartitionChangeRecord {
 
 fn decode_config(cursor: &mut Cursor<'_>) -> Result<ConfigRecord, FormatError> {
     Ok(ConfigRecord {
-        resource_type: ResourceType::of(cursor.i8()?),
+        resource_type: ResourceType::from_code(cursor.i8()?),
         resource_name: cursor.compact_string()?.to_owned(),
         key: cursor.compact_string()?.to_owned(),
         value: cursor.compact_nullable_string()?.map(str::to_owned),
@@ -263,9 +263,8 @@ fn decode_partition(cursor: &mut Cursor<'_>, version: u32) -> Result<PartitionRe
     let topic_id = cursor.uuid()?;
     let replicas = broker_ids(cursor.compact_chunks()?);
     let isr = broker_ids(cursor.compact_chunks()?);
-    // Removing and adding replicas matter to a reassignment only.
-    cursor.compact_chunks::<4>()?;
-    cursor.compact_chunks::<4>()?;
+    let _removing_replicas = cursor.compact_chunks::<4>()?;
+    let _adding_replicas = cursor.compact_chunks::<4>()?;
     let mut record = PartitionRecord {
         topic_id,
         partition,
@@ -330,40 +329,38 @@ fn directory_ids(stored: &[[u8; 16]]) -> DirectoryIds {
 
 /// An unfinished change of a partition. Its fields are set only during a reassignment or after an unclean election.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Transition {
+pub(crate) struct PartitionTransition {
     pub(crate) removing: BrokerIds,
     pub(crate) adding: BrokerIds,
     /// Whether the leader was elected uncleanly and has not confirmed its recovery.
     pub(crate) is_recovering: bool,
 }
 
-impl Transition {
+impl PartitionTransition {
     /// Reads the value of a `PartitionRecord`.
-    pub(crate) fn of_partition(value: &[u8]) -> Result<Self, FormatError> {
-        let (mut cursor, version) = after_partition_id(value)?;
-        // The replicas and the ISR come first.
-        nullable_broker_ids(&mut cursor)?;
-        nullable_broker_ids(&mut cursor)?;
-        let mut this = Self {
+    pub(crate) fn from_partition_record(value: &[u8]) -> Result<Self, FormatError> {
+        let (mut cursor, version) = skip_partition_id(value)?;
+        let _replicas = nullable_broker_ids(&mut cursor)?;
+        let _isr = nullable_broker_ids(&mut cursor)?;
+        let mut transition = Self {
             removing: nullable_broker_ids(&mut cursor)?.unwrap_or_default(),
             adding: nullable_broker_ids(&mut cursor)?.unwrap_or_default(),
             is_recovering: false,
         };
-        // The leader and both epochs follow.
-        cursor.bytes(12)?;
+        let _leader_and_epochs = cursor.bytes(12)?;
         if version > 0 {
-            cursor.compact_chunks::<16>()?;
+            let _directories = cursor.compact_chunks::<16>()?;
         }
         cursor.tagged_fields(|tag, field| {
-            this.is_recovering |= tag == 0 && field.i8()? == 1;
+            transition.is_recovering |= tag == 0 && field.i8()? == 1;
             Ok(())
         })?;
-        Ok(this)
+        Ok(transition)
     }
 
     /// Applies the value of a `PartitionChangeRecord`.
-    pub(crate) fn change(&mut self, value: &[u8]) -> Result<(), FormatError> {
-        after_partition_id(value)?.0.tagged_fields(|tag, field| {
+    pub(crate) fn apply_change_record(&mut self, value: &[u8]) -> Result<(), FormatError> {
+        skip_partition_id(value)?.0.tagged_fields(|tag, field| {
             match tag {
                 3 => self.removing = nullable_broker_ids(field)?.unwrap_or_else(|| self.removing.clone()),
                 4 => self.adding = nullable_broker_ids(field)?.unwrap_or_else(|| self.adding.clone()),
@@ -379,10 +376,10 @@ impl Transition {
 }
 
 /// Skips the frame, the partition number and the topic id. Also returns the record's version.
-fn after_partition_id(value: &[u8]) -> Result<(Cursor<'_>, u32), FormatError> {
+fn skip_partition_id(value: &[u8]) -> Result<(Cursor<'_>, u32), FormatError> {
     let mut cursor = Cursor::new(value);
-    cursor.unsigned_varint()?;
-    cursor.unsigned_varint()?;
+    let _frame_version = cursor.unsigned_varint()?;
+    let _key = cursor.unsigned_varint()?;
     let version = cursor.unsigned_varint()?;
     cursor.bytes(20)?;
     Ok((cursor, version))
@@ -434,7 +431,6 @@ impl EndPoint {
     }
 }
 
-/// The effect of a registration change on fencing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum FencingChange {
     /// The broker may serve again.
@@ -454,12 +450,10 @@ pub struct BrokerRegistrationChange {
     pub log_dirs: Vec<Uuid>,
 }
 
-/// Decodes a registration, and the highest `metadata.version` that the broker supports.
 fn decode_register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<RegisterBroker, FormatError> {
     let broker_id = cursor.i32()?;
     if version >= 2 {
-        // Whether this is a ZooKeeper broker in migration.
-        cursor.bool()?;
+        let _is_migrating_from_zookeeper = cursor.bool()?;
     }
     let incarnation_id = cursor.uuid()?;
     let broker_epoch = cursor.i64()?;
@@ -468,8 +462,7 @@ fn decode_register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<Regis
     let rack = cursor.compact_nullable_string()?.map(str::to_owned);
     let fenced = cursor.bool()?;
     if version >= 1 {
-        // Whether the broker is in a controlled shutdown.
-        cursor.bool()?;
+        let _is_in_controlled_shutdown = cursor.bool()?;
     }
     let mut log_dirs = vec![];
     cursor.tagged_fields(|tag, field| {
@@ -663,16 +656,16 @@ mod tests {
         let Ok(MetadataRecord::Partition(record)) = MetadataRecord::decode(&value) else {
             panic!("no partition");
         };
-        let transition = Transition::of_partition(&value).unwrap();
+        let transition = PartitionTransition::from_partition_record(&value).unwrap();
         assert_eq!((&*transition.removing, &*transition.adding), (&[1][..], &[2][..]));
         assert_eq!(encode::partition(&record, &transition), value);
     }
 
     #[test]
     fn a_change_replaces_only_its_own_fields() {
-        let mut transition = Transition::default();
+        let mut transition = PartitionTransition::default();
         let mut change = |tags: &str| {
-            transition.change(&hex(&format!("01 05 00 {ID} {tags}"))).unwrap();
+            transition.apply_change_record(&hex(&format!("01 05 00 {ID} {tags}"))).unwrap();
             (transition.adding.to_vec(), transition.is_recovering)
         };
         assert_eq!(change("02 04 05 02 00000007 05 01 01"), (vec![7], true));

@@ -10,7 +10,7 @@
 
 use ring::digest::{SHA256, digest};
 
-use super::{PartitionRecord, Transition, Voter};
+use super::{PartitionRecord, PartitionTransition, Voter};
 use crate::format::control_record::ControlType;
 use crate::format::cursor::put_unsigned_varint;
 use crate::format::record::NewRecord;
@@ -26,6 +26,7 @@ const BROKER_RESOURCE: u8 = 4;
 struct Fields(Vec<u8>);
 
 impl Fields {
+    /// Starts a record with its frame. `key` is the record's type, as `record_type_name` lists them.
     fn record(key: u8, version: u8) -> Self {
         Self(vec![1, key, version])
     }
@@ -40,28 +41,28 @@ impl Fields {
         self
     }
 
-    fn number(mut self, number: usize) -> Self {
+    fn unsigned_varint(mut self, number: usize) -> Self {
         put_unsigned_varint(&mut self.0, u32::try_from(number).unwrap_or(u32::MAX));
         self
     }
 
-    fn length(self, length: usize) -> Self {
-        self.number(length + 1)
+    fn compact_length(self, length: usize) -> Self {
+        self.unsigned_varint(length + 1)
     }
 
     fn text(self, text: &str) -> Self {
-        self.length(text.len()).bytes(text.as_bytes())
+        self.compact_length(text.len()).bytes(text.as_bytes())
     }
 
     fn nullable_text(self, text: Option<&str>) -> Self {
         match text {
             Some(text) => self.text(text),
-            None => self.number(0),
+            None => self.unsigned_varint(0),
         }
     }
 
     fn array<T>(self, items: &[T], item: impl Fn(Self, &T) -> Self) -> Self {
-        items.iter().fold(self.length(items.len()), item)
+        items.iter().fold(self.compact_length(items.len()), item)
     }
 
     fn brokers(self, ids: &[i32]) -> Self {
@@ -87,7 +88,7 @@ pub(crate) fn topic(name: &str, id: Uuid) -> Vec<u8> {
 
 /// Returns a `PartitionRecord` in the lowest version that has its fields: 1 for directories, and 2 for eligible leader
 /// replicas.
-pub(crate) fn partition(record: &PartitionRecord, transition: &Transition) -> Vec<u8> {
+pub(crate) fn partition(record: &PartitionRecord, transition: &PartitionTransition) -> Vec<u8> {
     let mut tagged: Vec<(u8, Vec<u8>)> = Vec::new();
     if transition.is_recovering {
         tagged.push((0, vec![1]));
@@ -112,8 +113,9 @@ pub(crate) fn partition(record: &PartitionRecord, transition: &Transition) -> Ve
     if version > 0 {
         fields = fields.array(&record.directories, |fields, id| fields.bytes(&id.0));
     }
-    let tag = |fields: Fields, (tag, value): &(u8, Vec<u8>)| fields.bytes(&[*tag]).number(value.len()).bytes(value);
-    tagged.iter().fold(fields.number(tagged.len()), tag).0
+    let tag =
+        |fields: Fields, (tag, value): &(u8, Vec<u8>)| fields.bytes(&[*tag]).unsigned_varint(value.len()).bytes(value);
+    tagged.iter().fold(fields.unsigned_varint(tagged.len()), tag).0
 }
 
 /// Returns a `ConfigRecord` that sets one key of a topic.
@@ -142,9 +144,11 @@ pub(crate) fn quota(record: &super::ClientQuotaRecord) -> Vec<u8> {
 
 /// Encodes the `RegisterBrokerRecord` of a fenced broker with one plaintext listener, and without features or a rack.
 pub(crate) fn registration(broker: i32, epoch: i64, host: &str, port: u16) -> Vec<u8> {
-    let broker = Fields::record(0, 0).bytes(&broker.to_be_bytes()).bytes(&Uuid::ZERO.0).bytes(&epoch.to_be_bytes());
-    let listener = broker.length(1).text("PLAINTEXT").text(host).bytes(&port.to_be_bytes()).bytes(&[0, 0]).no_tags();
-    listener.length(0).nullable_text(None).bytes(&[1]).end()
+    const PLAINTEXT: [u8; 2] = [0, 0];
+    const IS_FENCED: [u8; 1] = [1];
+    let ids = Fields::record(0, 0).bytes(&broker.to_be_bytes()).bytes(&Uuid::ZERO.0).bytes(&epoch.to_be_bytes());
+    let address = ids.compact_length(1).text("PLAINTEXT").text(host).bytes(&port.to_be_bytes());
+    address.bytes(&PLAINTEXT).no_tags().compact_length(0).nullable_text(None).bytes(&IS_FENCED).end()
 }
 
 /// Encodes the `BrokerRegistrationChangeRecord` that fences or unfences a broker.

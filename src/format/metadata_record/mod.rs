@@ -16,7 +16,7 @@ pub(crate) mod encode;
 pub(crate) use control::Voter;
 pub(crate) use decode::{
     BrokerIds, BrokerRegistrationChange, ClientQuotaRecord, ConfigRecord, DirectoryIds, EndPoint, FencingChange,
-    PartitionChangeRecord, PartitionRecord, QuotaEntity, RecordType, RegisterBroker, ResourceType, Transition,
+    PartitionChangeRecord, PartitionRecord, PartitionTransition, QuotaEntity, RecordType, RegisterBroker, ResourceType,
     record_type_name,
 };
 

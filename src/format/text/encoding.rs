@@ -12,7 +12,7 @@ use super::{BYTE_ORDER_MARK, without_colors};
 use crate::terms::limits::Limit;
 
 /// The compressed bytes that are unpacked at a time. They grow at most a thousandfold.
-const STEP: usize = 4096;
+const INPUT_PIECE_BYTES: usize = 4096;
 /// The most bytes of text that are passed on at a time.
 const CHUNK_BYTES: usize = 64 << 10;
 /// The first byte of gzip data. It is a control character, so no text starts with it.
@@ -41,7 +41,7 @@ pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
     }
     let mut decoder = TextDecoder::default();
     let mut text = String::new();
-    for piece in bytes.chunks(STEP) {
+    for piece in bytes.chunks(INPUT_PIECE_BYTES) {
         decoder.feed(piece, &mut |decoded| text.push_str(decoded))?;
         if text.len() > limit {
             return Err(TextError::TooLarge { limit });
@@ -99,7 +99,7 @@ impl TextDecoder {
             self.convert(bytes, false, sink);
             return self.check();
         }
-        for piece in bytes.chunks(STEP) {
+        for piece in bytes.chunks(INPUT_PIECE_BYTES) {
             let Packing::Gzip(gzip) = &mut self.packing else {
                 break;
             };
@@ -125,6 +125,7 @@ impl TextDecoder {
         ended.check()
     }
 
+    /// Decodes uncompressed bytes and passes the text to `sink`. `is_last` flushes an incomplete character.
     fn convert(&mut self, mut bytes: &[u8], is_last: bool, sink: &mut dyn FnMut(&str)) {
         let mut text = String::with_capacity(CHUNK_BYTES);
         loop {
@@ -139,6 +140,7 @@ impl TextDecoder {
         }
     }
 
+    /// Fails if the gzip data was corrupt, or if the first characters are not those of a text.
     fn check(&self) -> Result<(), TextError> {
         if matches!(self.packing, Packing::CorruptGzip) {
             return Err(TextError::Gzip);

@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::json::{OutputPart, compact, label, parts};
+use super::json::{OutputPart, compact_json, host_label, split_into_parts};
 
 /// The characters that are kept of a host's error.
-const REASON_CHARS: usize = 200;
+const MAX_REASON_CHARS: usize = 200;
 /// Parts of lines, in lower case, that may stand for the missing output of a host.
 const ERROR_WORDS: [&str; 16] = [
     "error",
@@ -39,7 +39,7 @@ const ERROR_WORDS: [&str; 16] = [
 /// The words before a colon that are no host.
 const PROGRAMS: [&str; 8] = ["ssh", "sudo", "bash", "sh", "Warning", "warning", "Error", "error"];
 /// The starts of lines that the tools print about themselves.
-const CHATTER: [&str; 7] = [
+const TOOL_LINE_STARTS: [&str; 7] = [
     "PLAY ",
     "TASK ",
     "[WARNING]",
@@ -49,7 +49,6 @@ const CHATTER: [&str; 7] = [
     "Pseudo-terminal will not",
 ];
 
-/// What the output of many hosts contains.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HostOutput {
     /// The objects of the wanted kind, each once and on one line.
@@ -64,21 +63,22 @@ pub struct HostOutput {
 
 /// Finds the JSON objects whose field `kind` has this value.
 pub fn host_output(text: &str, kind: &str) -> HostOutput {
-    let parts = parts(text);
+    let parts = split_into_parts(text);
     let has_labels = parts.iter().any(|part| {
-        let has_label = !part.text.is_empty() && label(part.text) == part.text;
+        let has_label = !part.text.is_empty() && host_label(part.text) == part.text;
         (part.object.is_some() && has_label) || tool_message(part.text).is_some()
     });
     let mut collector = Collector { kind, has_labels, ..Collector::default() };
     for part in &parts {
-        collector.part(part);
+        collector.add_part(part);
     }
     let mut output = collector.output;
     output.silent.retain(|host, _| !collector.answered.contains(host));
     output.error_lines.dedup();
     output.other_lines.dedup();
-    let mut seen = BTreeSet::new();
-    let is_new: Vec<bool> = output.objects.iter().map(|json| seen.insert(json.as_str())).collect();
+    // Ansible repeats the output in `stdout_lines`, so only the first copy of an object is kept.
+    let mut distinct = BTreeSet::new();
+    let is_new: Vec<bool> = output.objects.iter().map(|json| distinct.insert(json.as_str())).collect();
     let objects = std::mem::take(&mut output.objects).into_iter().zip(is_new);
     output.objects = objects.filter_map(|(json, is_new)| is_new.then_some(json)).collect();
     output
@@ -89,27 +89,26 @@ struct Collector<'a> {
     kind: &'a str,
     /// Whether each line starts with `HOST: `.
     has_labels: bool,
-    /// The host that the following lines belong to.
-    current: Option<&'a str>,
-    /// The line and the host of the last part.
-    last: Option<(usize, &'a str)>,
+    /// The host that the last heading named. The following lines belong to it.
+    heading_host: Option<&'a str>,
+    last_line_and_host: Option<(usize, &'a str)>,
     answered: BTreeSet<String>,
     output: HostOutput,
 }
 
 impl<'a> Collector<'a> {
-    fn part(&mut self, part: &OutputPart<'a>) {
+    fn add_part(&mut self, part: &OutputPart<'a>) {
         let text = part.text.trim();
-        if CHATTER.iter().any(|start| text.starts_with(start)) || is_closing(text) {
+        if TOOL_LINE_STARTS.iter().any(|start| text.starts_with(start)) || is_closing_line(text) {
             return;
         }
         let (host, message) = self.host_of(part.line, part.text);
         if let Some(host) = host {
-            self.last = Some((part.line, host));
-            self.note(host, message);
+            self.last_line_and_host = Some((part.line, host));
+            self.note_host(host, message);
         }
-        let is_used = part.object.as_deref().map(|json| self.object(json, host));
-        let is_error = is_used == Some(false) || {
+        let is_recognized = part.object.as_deref().map(|json| self.add_object(json, host));
+        let is_error = is_recognized == Some(false) || {
             let lower = text.to_lowercase();
             ERROR_WORDS.iter().any(|word| lower.contains(word)) || text == "{"
         };
@@ -117,90 +116,93 @@ impl<'a> Collector<'a> {
             Some(_) => {}
             None if is_error => self.output.error_lines.push(part.line),
             // Brackets and commas are left of an array of objects.
-            None if is_used == Some(true) || !text.contains(char::is_alphanumeric) => {}
+            None if is_recognized == Some(true) || !text.contains(char::is_alphanumeric) => {}
             None => self.output.other_lines.push(part.line),
         }
     }
 
     /// Returns the host that a text belongs to, and the text without the host.
     fn host_of(&mut self, line: usize, text: &'a str) -> (Option<&'a str>, &'a str) {
-        if let Some((_, host)) = self.last.filter(|(last, _)| *last == line) {
+        if let Some((_, host)) = self.last_line_and_host.filter(|(last, _)| *last == line) {
             return (Some(host), text);
         }
         if let Some((host, message)) = heading(text) {
-            self.current = Some(host);
-            return (self.current, message);
+            self.heading_host = Some(host);
+            return (self.heading_host, message);
         }
-        let name = label(text);
-        let labeled = if self.has_labels { name.strip_suffix(": ") } else { None };
-        let labeled = labeled.map(|host| (host, text.get(name.len()..).unwrap_or_default()));
-        let in_block = self.current.map(|host| (host, text));
-        let found = tool_message(text).or(labeled.filter(|(host, _)| !PROGRAMS.contains(host))).or(in_block);
-        found.or_else(|| ssh_error(text)).map_or((None, text), |(host, message)| (Some(host), message))
+        let prefix = host_label(text);
+        let labeled_host = prefix.strip_suffix(": ").filter(|host| self.has_labels && !PROGRAMS.contains(host));
+        let by_label = labeled_host.map(|host| (host, text.get(prefix.len()..).unwrap_or_default()));
+        let by_heading = self.heading_host.map(|host| (host, text));
+        match tool_message(text).or(by_label).or(by_heading).or_else(|| ssh_error(text)) {
+            Some((host, message)) => (Some(host), message),
+            None => (None, text),
+        }
     }
 
-    /// Records a host, and its message if it is the first.
-    fn note(&mut self, host: &str, message: &str) {
+    /// Lists a host as silent, with its first message. The hosts that answered are taken off that list at the end.
+    fn note_host(&mut self, host: &str, message: &str) {
         let reason = self.output.silent.entry(host.to_owned()).or_default();
         if reason.is_empty() {
             let line = message.trim().lines().next().unwrap_or_default();
-            *reason = line.chars().take(REASON_CHARS).collect();
+            *reason = line.chars().take(MAX_REASON_CHARS).collect();
         }
     }
 
-    /// Takes an object. Returns whether it was of the wanted kind, or a report about hosts.
-    fn object(&mut self, json: &str, host: Option<&str>) -> bool {
+    /// Collects an object of the right kind, or those in it. Returns whether it was one, or a report about hosts.
+    fn add_object(&mut self, json: &str, host: Option<&str>) -> bool {
         #[derive(Deserialize)]
         struct Head {
             kind: String,
         }
         if serde_json::from_str::<Head>(json).is_ok_and(|head| head.kind == self.kind) {
-            self.output.objects.push(compact(json));
+            self.output.objects.push(compact_json(json));
             self.answered.extend(host.map(str::to_owned));
             return true;
         }
-        serde_json::from_str(json).is_ok_and(|value| self.search(&value, host))
+        serde_json::from_str(json).is_ok_and(|value| self.search_report(&value, host))
     }
 
-    /// Looks for the wanted objects in the report of a tool.
-    fn search(&mut self, value: &Value, host: Option<&str>) -> bool {
-        let mut is_used = false;
+    /// Collects the objects and hosts in the JSON report of a tool such as Ansible. Returns whether it found any.
+    fn search_report(&mut self, value: &Value, host: Option<&str>) -> bool {
+        let mut is_recognized = false;
         match value {
             Value::String(text) if text.contains(self.kind) => {
-                for json in parts(text).iter().filter_map(|part| part.object.as_deref()) {
-                    is_used |= self.object(json, host);
+                for json in split_into_parts(text).iter().filter_map(|part| part.object.as_deref()) {
+                    is_recognized |= self.add_object(json, host);
                 }
             }
             Value::Array(items) => {
                 for item in items {
-                    is_used |= self.search(item, host);
+                    is_recognized |= self.search_report(item, host);
                 }
             }
             Value::Object(fields) if fields.get("kind").is_some_and(|kind| kind == self.kind) => {
-                is_used = self.object(&value.to_string(), host);
+                is_recognized = self.add_object(&value.to_string(), host);
             }
             Value::Object(fields) => {
-                let texts = ["stderr", "msg"].iter().filter_map(|key| fields.get(*key)?.as_str());
-                for (host, text) in host.into_iter().cycle().zip(texts) {
-                    self.note(host, text);
+                if let Some(host) = host {
+                    for text in ["stderr", "msg"].iter().filter_map(|key| fields.get(*key)?.as_str()) {
+                        self.note_host(host, text);
+                    }
                 }
                 for (key, value) in fields {
                     if key == "hosts"
                         && let Some(hosts) = value.as_object()
                     {
-                        is_used = true;
+                        is_recognized = true;
                         for (host, result) in hosts {
-                            self.note(host, "");
-                            self.search(result, Some(host));
+                            self.note_host(host, "");
+                            self.search_report(result, Some(host));
                         }
                     } else {
-                        is_used |= self.search(value, host);
+                        is_recognized |= self.search_report(value, host);
                     }
                 }
             }
             _ => {}
         }
-        is_used
+        is_recognized
     }
 }
 
@@ -241,7 +243,7 @@ fn ssh_error(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns whether a line ends a successful `ssh -t`, or is a row of a playbook's recap.
-fn is_closing(text: &str) -> bool {
+fn is_closing_line(text: &str) -> bool {
     (text.contains("onnection to ") && text.ends_with(" closed.") && !text.contains(" | "))
         || (text.contains(" : ok=") && text.contains(" unreachable="))
         || text == "non-zero return code"

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use crate::terms::Order;
 
-/// A piece of the input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OutputPart<'a> {
     /// The line on which the part begins, from 1.
@@ -21,11 +20,11 @@ pub(crate) struct OutputPart<'a> {
 
 /// Counts the open braces of JSON text, line by line. A JSON string never spans lines.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Nesting(usize);
+pub(crate) struct JsonNesting(usize);
 
-impl Nesting {
+impl JsonNesting {
     /// Reads a line, and returns the position after the brace that closes the outermost object.
-    pub(crate) fn end_in(&mut self, line: &str) -> Option<usize> {
+    pub(crate) fn find_object_end(&mut self, line: &str) -> Option<usize> {
         let mut bytes = line.bytes().enumerate();
         let mut is_string = false;
         while let Some((at, byte)) = bytes.next() {
@@ -46,7 +45,7 @@ impl Nesting {
     }
 
     /// Returns the position of the first brace in `line` that can start an object with a member.
-    pub(crate) fn start_in(line: &str) -> Option<usize> {
+    pub(crate) fn find_object_start(line: &str) -> Option<usize> {
         let mut braces = line.match_indices('{').map(|(at, _)| at);
         braces.find(|at| {
             let rest = line.get(at + 1..).unwrap_or_default().trim_start();
@@ -64,79 +63,82 @@ impl Nesting {
 }
 
 /// An object whose end has not been read yet.
-struct Open<'a> {
+struct PartialJson<'a> {
     line: usize,
-    /// The whole first line.
-    first: &'a str,
-    before: &'a str,
+    first_line: &'a str,
+    /// The text before the object on its first line.
+    prefix: &'a str,
     json: String,
-    nesting: Nesting,
+    nesting: JsonNesting,
 }
 
-impl<'a> Open<'a> {
+impl<'a> PartialJson<'a> {
     /// Returns the first line as text, for an object that never ends.
-    fn unfinished(self) -> OutputPart<'a> {
-        OutputPart { line: self.line, text: self.first, object: None }
+    fn into_text_part(self) -> OutputPart<'a> {
+        OutputPart { line: self.line, text: self.first_line, object: None }
     }
 }
 
 /// Splits `text` into objects and other lines, in the order of their first lines. Blank lines are left out.
-pub(crate) fn parts(text: &str) -> Vec<OutputPart<'_>> {
+pub(crate) fn split_into_parts(text: &str) -> Vec<OutputPart<'_>> {
     let mut parts = Vec::new();
-    // The open objects by the label that their lines start with.
-    let mut open: BTreeMap<&str, Open<'_>> = BTreeMap::new();
+    // The key is the `HOST: ` label that the lines of the object start with.
+    let mut open_objects: BTreeMap<&str, PartialJson<'_>> = BTreeMap::new();
     // The label of the newest object. Lines without a label continue it, as after Ansible's `ok: [HOST] => {`.
-    let mut newest = "";
-    for (number, whole) in (1..).zip(text.lines()) {
-        let own = label(whole);
-        let key = if own.is_empty() { newest } else { own };
-        let mut rest = whole;
-        if let Some(mut object) = open.remove(key) {
-            let body = whole.get(own.len()..).unwrap_or_default();
+    let mut newest_label = "";
+    for (number, line_text) in (1..).zip(text.lines()) {
+        let line_label = host_label(line_text);
+        let key = if line_label.is_empty() { newest_label } else { line_label };
+        let mut rest = line_text;
+        // First continue the object that is open for this host.
+        if let Some(mut object) = open_objects.remove(key) {
+            let body = line_text.get(line_label.len()..).unwrap_or_default();
             // A brace that is not indented starts another object, so the open one was cut off.
             if body.starts_with('{') {
-                parts.push(object.unfinished());
-            } else if !Nesting::can_continue(body) {
-                open.insert(key, object);
-            } else if let Some(end) = object.nesting.end_in(body) {
+                parts.push(object.into_text_part());
+            } else if !JsonNesting::can_continue(body) {
+                open_objects.insert(key, object);
+            } else if let Some(end) = object.nesting.find_object_end(body) {
                 let (last, after) = body.split_at(end);
                 parts.push(OutputPart {
                     line: object.line,
-                    text: object.before,
+                    text: object.prefix,
                     object: Some(Cow::Owned(object.json + last)),
                 });
                 rest = after;
             } else {
                 object.json.push_str(body);
                 object.json.push('\n');
-                open.insert(key, object);
+                open_objects.insert(key, object);
                 continue;
             }
         }
-        while let Some(start) = Nesting::start_in(rest) {
-            let (before, json) = rest.split_at(start);
-            let mut nesting = Nesting::default();
-            let Some(end) = nesting.end_in(json) else {
-                let object = Open { line: number, first: rest, before, json: format!("{json}\n"), nesting };
-                parts.extend(open.insert(own, object).map(Open::unfinished));
-                (newest, rest) = (own, "");
+        // Then look for new objects in what is left of the line.
+        while let Some(start) = JsonNesting::find_object_start(rest) {
+            let (prefix, json) = rest.split_at(start);
+            let mut nesting = JsonNesting::default();
+            let Some(end) = nesting.find_object_end(json) else {
+                let object = PartialJson { line: number, first_line: rest, prefix, json: format!("{json}\n"), nesting };
+                parts.extend(open_objects.insert(line_label, object).map(PartialJson::into_text_part));
+                newest_label = line_label;
+                rest = "";
                 break;
             };
             let (json, after) = json.split_at(end);
-            parts.push(OutputPart { line: number, text: before, object: Some(Cow::Borrowed(json)) });
+            parts.push(OutputPart { line: number, text: prefix, object: Some(Cow::Borrowed(json)) });
             rest = after;
         }
         if !rest.trim().is_empty() {
             parts.push(OutputPart { line: number, text: rest, object: None });
         }
     }
-    parts.extend(open.into_values().map(Open::unfinished));
+    parts.extend(open_objects.into_values().map(PartialJson::into_text_part));
     parts.order_by_key(|part| part.line);
     parts
 }
 
 /// Returns the `HOST: ` that `pdsh` and `clush` put before each line, or an empty text.
-pub(super) fn label(line: &str) -> &str {
+pub(super) fn host_label(line: &str) -> &str {
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"._-@".contains(byte);
     let len = line.bytes().take_while(is_name).count();
     let has_label = len > 0 && line.get(len..len + 2) == Some(": ");
@@ -144,7 +146,7 @@ pub(super) fn label(line: &str) -> &str {
 }
 
 /// Returns valid JSON without the white space between its values.
-pub(super) fn compact(json: &str) -> String {
+pub(super) fn compact_json(json: &str) -> String {
     let mut is_string = false;
     let mut is_escaped = false;
     let mut compact = json.to_owned();
@@ -163,13 +165,13 @@ mod tests {
     use super::*;
 
     fn objects(text: &str) -> Vec<Value> {
-        let objects = parts(text).into_iter().filter_map(|part| part.object);
+        let objects = split_into_parts(text).into_iter().filter_map(|part| part.object);
         objects.map(|json| serde_json::from_str(&json).unwrap()).collect()
     }
 
     #[test]
     fn text_around_an_object_is_kept() {
-        let found = parts("{motd}\n\nh | {\"a\":\"}\"}rc 3\n");
+        let found = split_into_parts("{motd}\n\nh | {\"a\":\"}\"}rc 3\n");
         let texts: Vec<_> = found.iter().map(|part| (part.line, part.text, part.object.as_deref())).collect();
         assert_eq!(texts, [(1, "{motd}", None), (3, "h | ", Some("{\"a\":\"}\"}")), (3, "rc 3", None)]);
     }

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 pub use encoding::decode;
 pub(crate) use encoding::{TextDecoder, TextError};
 pub use hosts::host_output;
-pub(crate) use json::{Nesting, parts};
+pub(crate) use json::{JsonNesting, split_into_parts};
 
 /// The character that editors on Windows put at the start of a file.
 pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';

@@ -1,9 +1,7 @@
 //! Creates the client of the running cluster, or of one controller, from the command line and this host's broker.
 //!
 //! A client can be restricted to the cluster that the local log dirs belong to. It then compares the ids on every new
-//! connection, before it sends any other request.
-//!
-//! The partitions on disk are listed, so that topics which ACLs hide from the client are noticed.
+//! connection, before it sends any other request. The `image` parameters are this host's copy of the cluster metadata.
 
 mod listeners;
 mod login;
@@ -14,27 +12,27 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::client::{Address, Client, ClientError, ClientFactory, FindBrokers, KafkaError, network};
+use crate::client::{Address, BrokerFinder, Client, ClientError, ClientFactory, KafkaError, network};
 use crate::context::{Context, ErrorCode, Exit, OpError};
 use crate::disk::{DiskEntryKind, RealStorage, Storage as _};
 use crate::format::file_name::DirName;
 use crate::format::properties::Properties;
-use crate::host::cluster::peers;
-use crate::host::launch::{enter_container_of, expand};
+use crate::host::cluster::registered_peers;
+use crate::host::launch::{enter_container_of, expand_glob};
 use crate::host::ports::{derive_listeners, is_dedicated_controller};
 use crate::host::{
     BrokerCandidate, BrokerIdentity, Host, choose_version, cluster_entry, cluster_topic_settings, find_candidates,
 };
 use crate::metadata::MetadataImage;
 use crate::observe::cluster::{ClusterSample, HiddenTopics, LocalPartitions, find_hidden_topics};
-use crate::observe::read_text;
+use crate::observe::read_small_text;
 use crate::settings::BrokerListener;
-use crate::settings::broker_login::{PeerListener, Peers, is_requested};
+use crate::settings::broker_login::{PeerKind, PeerListener, is_requested};
 use crate::terms::broker_login::step as login_step;
 use crate::terms::{CommandLine, TopicPartition, rights, shell};
 
 pub(crate) use self::listeners::{FaultyListener, listener_faults};
-pub(crate) use self::login::{LoginChoice, broker_identity, connector_of, login_offer, uses_broker_login};
+pub(crate) use self::login::{LoginChoice, broker_login_name, login_offer, operator_client_factory, uses_broker_login};
 
 /// How long a listener on this host may take to accept a connection.
 const LISTENER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -44,11 +42,11 @@ pub(crate) struct LiveClient {
     /// The client. It refuses brokers of a cluster other than that of the local log dirs.
     pub client: Arc<Client>,
     /// The origin of the bootstrap list, as text.
-    pub found_by: String,
+    pub bootstrap_source: String,
     /// The id of this host's broker, if there is one.
     pub node_id: Option<i32>,
     /// This host's broker with its log dirs. It is set whenever `node_id` is.
-    pub host: Option<HostBroker>,
+    pub local_broker: Option<HostBroker>,
 }
 
 /// This host's broker, as its files describe it.
@@ -62,8 +60,8 @@ pub(crate) struct HostBroker {
 }
 
 impl HostBroker {
-    /// Finds the topics that `sample` lacks because ACLs hide them, on `broker` or on all brokers. `host` is the broker of
-    /// this host, if there is one.
+    /// Finds the topics that `sample` lacks because ACLs hide them, on `broker` or on all brokers. The partition dirs
+    /// of this host's broker, if there is one, are evidence too.
     pub(crate) async fn hidden_topics(
         host: Option<&Self>,
         client: &Client,
@@ -98,29 +96,30 @@ impl BlockingClient {
         let entry = find_candidates(context).and_then(cluster_entry);
         let is_arbitrary = entry.as_ref().is_ok_and(|entry| entry.is_arbitrary);
         let mut live = live_client(context, entry.map(|entry| entry.candidate))?;
+        // One of several brokers gives access to the cluster, but is not the broker that the command is about.
         if is_arbitrary {
             live.node_id = None;
-            live.host = None;
+            live.local_broker = None;
         }
-        Self::of(live)
+        Self::with_runtime(live)
     }
 
     /// Returns a client of the cluster of a broker that is open already.
     pub(crate) fn of_host(host: &Host) -> Result<Self, OpError> {
-        let image = host.current_topics().image.clone();
-        Self::of(live_client_with(host.context(), Ok(host.candidate.clone()), image)?)
+        let image = host.topics_with_log().image.clone();
+        Self::with_runtime(live_client_with_image(host.context(), Ok(host.candidate.clone()), image)?)
     }
 
-    pub(crate) fn of(live: LiveClient) -> Result<Self, OpError> {
-        Ok(Self { live, runtime: runtime()? })
+    pub(crate) fn with_runtime(live: LiveClient) -> Result<Self, OpError> {
+        Ok(Self { live, runtime: new_runtime()? })
     }
 
-    pub(crate) fn run<T>(&self, future: impl Future<Output = T>) -> T {
+    pub(crate) fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
         self.runtime.block_on(future)
     }
 
     /// Returns the broker that a command is about: the one that was named, else this host's.
-    pub(crate) fn broker(&self, named: Option<i32>) -> Result<i32, OpError> {
+    pub(crate) fn target_broker(&self, named: Option<i32>) -> Result<i32, OpError> {
         named.or(self.node_id).ok_or_else(|| {
             OpError::usage("this command needs a broker id, and this host has no broker or several")
                 .code(ErrorCode::BrokerNotFound)
@@ -133,78 +132,76 @@ impl BlockingClient {
     }
 }
 
-/// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker `candidate`.
-///
-/// If that broker is not listening or is silent, the other brokers in its metadata log are tried too. The client refuses brokers
-/// whose cluster id differs from the one in the local log dirs.
+/// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker `candidate`. If that broker
+/// is not listening or is silent, the other brokers in its metadata log are tried too.
 pub(crate) fn live_client(
     context: &Context,
     candidate: Result<BrokerCandidate, OpError>,
 ) -> Result<LiveClient, OpError> {
-    live_client_with(context, candidate, None)
+    live_client_with_image(context, candidate, None)
 }
 
 /// Works like [`live_client`]. A given `image` saves reading the metadata log.
 ///
 /// The bootstrap addresses come from `--bootstrap`, else from `bootstrap.servers` in the client properties, else from a
 /// listener in the broker's configuration.
-pub(crate) fn live_client_with(
+pub(crate) fn live_client_with_image(
     context: &Context,
     candidate: Result<BrokerCandidate, OpError>,
     image: Option<Arc<MetadataImage>>,
 ) -> Result<LiveClient, OpError> {
+    // No address is known yet. This fails early in a demo that has no recorded cluster at all.
     refuse_in_demo(&[])?;
     let expected = ExpectedCluster::of(context, candidate.as_ref());
+    // From here on, this process resolves host names and paths as the broker's container does.
     let is_in_container = candidate.as_ref().is_ok_and(enter_container_of);
-    let host = candidate.as_ref().ok().and_then(host_broker);
-    let node_id = host.as_ref().map(|host| host.node_id);
-    let (mut node, not_found) = match candidate {
+    let local_broker = candidate.as_ref().ok().and_then(host_broker);
+    let node_id = local_broker.as_ref().map(|local_broker| local_broker.node_id);
+    let (mut node, search_error) = match candidate {
         Ok(node) => (Some(node), None),
+        // The operator has asked for the broker's login, which cannot work without the broker.
         Err(error) if is_requested() && uses_broker_login(context) => {
             return Err(error.hint("--broker-login needs the broker whose login it uses."));
         }
         Err(error) => (None, Some(error)),
     };
     if let Some(node) = &mut node {
+        // Kafka 2 builds its listeners from `host.name` and `port`. `None`: `metadata.version` is not read here.
         let version = choose_version(&context.settings, node, None).version;
         derive_listeners(&mut node.broker.properties, version);
     }
-    let login = LoginChoice::of(context, node.as_ref(), Peers::Brokers)?;
-    let find_peers = match (&context.bootstrap, &node, &host) {
-        (None, Some(node), Some(host)) => Some(peer_finder(context.clone(), node.clone(), host.clone(), image.clone())),
+    let login = LoginChoice::choose(context, node.as_ref(), PeerKind::Brokers)?;
+    let find_peers = match (&context.bootstrap, &node, &local_broker) {
+        (None, Some(node), Some(local_broker)) => {
+            Some(peer_finder(context.clone(), node.clone(), local_broker.clone(), image.clone()))
+        }
         _ => None,
     };
-    let named = context.bootstrap.as_deref().map(|list| (list, "--bootstrap"));
-    let (connector, list, found_by) =
-        match (named.or(login.bootstrap_servers().map(|servers| (servers, "bootstrap.servers"))), &node) {
-            (Some((list, option)), _) => {
-                let list = parse_addresses(list, option)?;
-                (connector_for_named(context, &login, &list, image)?, list, option.to_owned())
-            }
-            (None, Some(node)) => {
-                let (listener, path) = local_listener(node, &login, is_in_container)?;
-                let connector = login.connector(context)?;
-                let mut list = listener_addresses(context, &login, &connector, &listener, image.clone())?;
-                let mut found_by = format!("listener {} of {}", listener.name, path.display());
-                if let Some(host) = &host
-                    && !list.iter().any(is_listening)
-                    && let Some(others) = other_brokers(context, node, host, image)
-                {
-                    list.extend(others);
-                    found_by.push_str(if node.broker.uses_zookeeper() {
-                        ", and the other brokers from ZooKeeper"
-                    } else {
-                        ", and the other brokers from its metadata log"
-                    });
-                }
-                (connector, list, found_by)
-            }
-            (None, None) => return Err(not_found.unwrap_or_else(unknown_listeners)),
-        };
+    let from_flag = context.bootstrap.as_deref().map(|list| (list, "--bootstrap"));
+    let from_file = login.bootstrap_servers().map(|list| (list, "bootstrap.servers"));
+    let (connector, list, bootstrap_source) = if let Some((list, option)) = from_flag.or(from_file) {
+        let list = parse_addresses(list, option)?;
+        (connector_for_named(context, &login, &list, image)?, list, option.to_owned())
+    } else {
+        let node = node.as_ref().ok_or_else(|| search_error.unwrap_or_else(unknown_listeners))?;
+        let (listener, path) = local_listener(node, &login, is_in_container)?;
+        let connector = login.client_factory(context)?;
+        let mut list = listener_addresses(context, &login, &connector, &listener, image.clone())?;
+        let mut bootstrap_source = format!("listener {} of {}", listener.name, path.display());
+        if let Some(local_broker) = &local_broker
+            && !list.iter().any(is_listening)
+            && let Some(others) = other_brokers(context, node, local_broker, image)
+        {
+            list.extend(others);
+            bootstrap_source.push_str(", and the other brokers from ");
+            bootstrap_source.push_str(if node.broker.uses_zookeeper() { "ZooKeeper" } else { "its metadata log" });
+        }
+        (connector, list, bootstrap_source)
+    };
     refuse_in_demo(&list)?;
-    let client = connector.client(list).with_fallback(find_peers);
-    let client = client.restricted(expected.ids.into_iter().collect(), expected.unconfirmed);
-    Ok(LiveClient { client: Arc::new(client), found_by, node_id, host })
+    let client = connector.new_client(list).with_fallback_brokers(find_peers);
+    let client = client.restricted_to_clusters(expected.ids.into_iter().collect(), expected.unconfirmed_reason);
+    Ok(LiveClient { client: Arc::new(client), bootstrap_source, node_id, local_broker })
 }
 
 /// Returns the credentials for addresses that the operator has named.
@@ -219,28 +216,30 @@ fn connector_for_named(
     image: Option<Arc<MetadataImage>>,
 ) -> Result<ClientFactory, OpError> {
     let LoginChoice::Broker(node, listener) = login else {
-        return login.connector(context);
+        return login.client_factory(context);
     };
-    let own = BrokerListener::all_of(&node.broker)
-        .into_iter()
-        .filter(|listener| login.fits(&listener.name, &listener.protocol));
-    let mut known: Vec<Address> =
-        own.flat_map(|listener| listener.addresses).filter_map(|address| Address::parse(&address).ok()).collect();
-    if !list.iter().all(|address| known.contains(address)) {
-        known.extend(stored_image(context, node, image).iter().flat_map(|stored| login.registered(stored, |_| true)));
+    let mut own = BrokerListener::for_clients(&node.broker);
+    own.retain(|listener| login.is_for_listener(&listener.name, &listener.protocol));
+    let addresses = own.iter().flat_map(|listener| &listener.addresses);
+    let mut trusted: Vec<Address> = addresses.filter_map(|address| Address::parse(address).ok()).collect();
+    if !list.iter().all(|address| trusted.contains(address)) {
+        trusted.extend(
+            stored_image(context, node, image).iter().flat_map(|stored| login.registered_addresses(stored, |_| true)),
+        );
     }
-    let Some(stranger) = list.iter().find(|address| !known.contains(address)) else {
-        return login.connector(context);
+    let Some(untrusted) = list.iter().find(|address| !trusted.contains(address)) else {
+        return login.client_factory(context);
     };
+    // Only the stored setting has chosen the broker's login, not a request such as `--broker-login`.
     if !is_requested() {
-        return LoginChoice::Anonymous.connector(context);
+        return LoginChoice::Anonymous.client_factory(context);
     }
-    let connector = login.connector(context)?;
+    let connector = login.client_factory(context)?;
     if !connector.reveals_secret() {
         return Ok(connector);
     }
     Err(OpError::refused(format!(
-        "the broker's password is not sent to {stranger}, because no broker of this cluster is known to have listener {} there",
+        "the broker's password is not sent to {untrusted}, because no broker of this cluster is known to have listener {} there",
         listener.name
     ))
     .code(ErrorCode::ClusterMismatch)
@@ -262,7 +261,7 @@ fn listener_addresses(
         // the address that the broker has registered in the cluster metadata.
         let registered = || {
             let id = host_broker(node)?.node_id;
-            login.registered(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
+            login.registered_addresses(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
         };
         let configured = |key: &str| {
             let mut entries =
@@ -277,28 +276,25 @@ fn listener_addresses(
     parse_addresses(&listener.addresses.join(","), "the broker's listener")
 }
 
-/// Returns the `known` cluster metadata, or else reads the one that `node` has.
+/// Returns the cluster metadata that was `already_read`, or else reads the one that `node` has.
 fn stored_image(
     context: &Context,
     node: &BrokerCandidate,
-    known: Option<Arc<MetadataImage>>,
+    already_read: Option<Arc<MetadataImage>>,
 ) -> Option<Arc<MetadataImage>> {
-    known.or_else(|| cluster_topic_settings(&context.settings, node, &node.broker.log_dirs.value).ok()?.image)
+    already_read.or_else(|| cluster_topic_settings(&context.settings, node, &node.broker.log_dirs.value).ok()?.image)
 }
 
 /// Refuses in a demo, unless its recorded cluster answers for all of `addresses`.
 fn refuse_in_demo(addresses: &[Address]) -> Result<(), OpError> {
-    network::refusal(addresses).map_or(Ok(()), |reason| Err(OpError::refused(reason)))
+    network::why_unreachable(addresses).map_or(Ok(()), |reason| Err(OpError::refused(reason)))
 }
 
-/// Returns a client's bootstrap addresses, comma-separated.
 pub(crate) fn bootstrap_list(client: &Client) -> String {
-    let list = client.config().bootstrap.iter();
-    list.map(ToString::to_string).collect::<Vec<_>>().join(",")
+    client.config().bootstrap.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
-/// Creates a runtime for clients on the current thread.
-pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, OpError> {
+pub(crate) fn new_runtime() -> Result<tokio::runtime::Runtime, OpError> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -324,7 +320,7 @@ fn other_brokers(
     image: Option<Arc<MetadataImage>>,
 ) -> Option<Vec<Address>> {
     host.cluster_id.as_ref()?;
-    let others = peers(context, candidate, &*stored_image(context, candidate, image)?, host.node_id);
+    let others = registered_peers(context, candidate, &*stored_image(context, candidate, image)?, host.node_id);
     (!others.is_empty()).then_some(others)
 }
 
@@ -334,7 +330,7 @@ fn peer_finder(
     node: BrokerCandidate,
     host: HostBroker,
     image: Option<Arc<MetadataImage>>,
-) -> FindBrokers {
+) -> BrokerFinder {
     Box::new(move || other_brokers(&context, &node, &host, image).unwrap_or_default())
 }
 
@@ -361,21 +357,21 @@ fn local_listener<'a>(
             .hint("Pass the address of a broker with --bootstrap HOST:PORT.")
             .hint(format!("To see the controller quorum, run {}.", CommandLine::status())));
     }
-    let listeners = BrokerListener::all_of(&candidate.broker);
-    let wanted = match login {
+    let listeners = BrokerListener::for_clients(&candidate.broker);
+    let name_or_protocol = match login {
         LoginChoice::Broker(_, listener) => &listener.name,
         LoginChoice::Anonymous | LoginChoice::File(..) => login.protocol(),
     };
-    let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
+    let matching = listeners.iter().filter(|listener| login.is_for_listener(&listener.name, &listener.protocol));
     // In a container, prefer the inter-broker listener. The others often advertise addresses that work only outside.
-    let between_brokers = candidate.broker.setting("inter.broker.listener.name").unwrap_or(wanted);
-    let matching =
-        matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(between_brokers));
+    let inter_broker = candidate.broker.setting("inter.broker.listener.name").unwrap_or(name_or_protocol);
+    let matching = matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(inter_broker));
     let Some(listener) = matching else {
-        let error = OpError::usage(format!("the broker configured in {} has no {wanted} listener", path.display()))
-            .code(ErrorCode::BrokerNotFound)
-            .hint(login_step().unwrap_or_default());
-        let list = listeners.iter().map(|listener| {
+        let error =
+            OpError::usage(format!("the broker configured in {} has no {name_or_protocol} listener", path.display()))
+                .code(ErrorCode::BrokerNotFound)
+                .hint(login_step().unwrap_or_default());
+        let hints = listeners.iter().map(|listener| {
             let name = &listener.name;
             let protocol = &listener.protocol;
             let options = match client_properties_beside(path, Some(protocol)) {
@@ -387,26 +383,26 @@ fn local_listener<'a>(
             };
             format!("To use listener {name} ({protocol}), pass {options}")
         });
-        return Err(list.fold(error, OpError::hint));
+        return Err(hints.fold(error, OpError::hint));
     };
     Ok((listener.clone(), path))
 }
 
-/// Returns a file in the directory of `config` with a client's settings for `protocol`, or for any secured protocol if that
-/// is `None`.
+/// Returns a file in the directory of `config` with a client's settings for `protocol`, or for any secured protocol if
+/// that is `None`.
 ///
 /// krescue only suggests the file and never uses it unasked, because the file decides as whom krescue logs in.
 pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) -> Option<PathBuf> {
     let patterns = ["client.properties", "*client*.properties", "*admin*.properties", "*command*.properties"];
     let dir = config.parent()?;
-    let mut files = patterns.iter().flat_map(|pattern| expand(dir, pattern, &mut Vec::new()));
+    let mut files = patterns.iter().flat_map(|pattern| expand_glob(dir, pattern, &mut Vec::new()));
     files.find(|file| {
-        let text = read_text(file).ok();
+        let text = read_small_text(file).ok();
         let settings = text.and_then(|text| Properties::parse(text.as_bytes()).ok());
-        let named = settings.as_ref().and_then(|settings| settings.get("security.protocol"));
-        named.map(str::trim).is_some_and(|named| match protocol {
-            Some(protocol) => named.eq_ignore_ascii_case(protocol),
-            None => !named.eq_ignore_ascii_case("PLAINTEXT"),
+        let in_file = settings.as_ref().and_then(|settings| settings.get("security.protocol"));
+        in_file.map(str::trim).is_some_and(|in_file| match protocol {
+            Some(protocol) => in_file.eq_ignore_ascii_case(protocol),
+            None => !in_file.eq_ignore_ascii_case("PLAINTEXT"),
         })
     })
 }
@@ -455,7 +451,7 @@ impl From<ClientError> for OpError {
         };
 
         let may_lack_login = match &error {
-            ClientError::Refused { code, .. } => code.is_denial(),
+            ClientError::Refused { code, .. } => code.is_acl_denial(),
             ClientError::Broken { .. } | ClientError::NotKafka { .. } => true,
             _ => false,
         };
@@ -482,17 +478,17 @@ pub(crate) struct ExpectedCluster {
     /// The accepted ids. The set is empty if no id is known.
     ids: BTreeSet<String>,
     /// Why the id cannot be confirmed although the command is about a local broker.
-    unconfirmed: Option<String>,
+    unconfirmed_reason: Option<String>,
 }
 
 impl ExpectedCluster {
     /// Returns the cluster of the broker that a command is about. `candidate` is an error if no single broker was found.
     pub(crate) fn of(context: &Context, candidate: Result<&BrokerCandidate, &OpError>) -> Self {
         let settings = &context.settings;
-        match (candidate, &settings.log_dirs, &settings.config) {
+        match (candidate, &settings.log_dirs, &settings.config_file) {
             (Ok(candidate), ..) => Self::of_broker(candidate),
             (Err(_), Some(log_dirs), _) => Self::of_log_dirs(&log_dirs.value),
-            (Err(error), None, Some(_)) => Self { ids: BTreeSet::new(), unconfirmed: Some(error.in_one_line()) },
+            (Err(error), None, Some(_)) => Self { ids: BTreeSet::new(), unconfirmed_reason: Some(error.in_one_line()) },
             (Err(_), None, None) => Self::of_any_local_broker(context),
         }
     }
@@ -503,7 +499,7 @@ impl ExpectedCluster {
         let ids: BTreeSet<String> = log_dirs.iter().filter_map(id_of).collect();
         let dirs: BTreeSet<_> = log_dirs.iter().map(|dir| dir.display().to_string()).collect();
         let dirs = Vec::from_iter(dirs).join(", ");
-        let unconfirmed = match ids.len() {
+        let unconfirmed_reason = match ids.len() {
             0 => Some(format!("no meta.properties with a cluster.id can be read in {dirs}")),
             1 => None,
             _ => Some(format!(
@@ -511,7 +507,7 @@ impl ExpectedCluster {
                 ids.iter().cloned().collect::<Vec<_>>().join(", ")
             )),
         };
-        Self { ids, unconfirmed }
+        Self { ids, unconfirmed_reason }
     }
 
     fn of_broker(candidate: &BrokerCandidate) -> Self {
@@ -525,23 +521,19 @@ impl ExpectedCluster {
     /// Accepts the cluster of each broker on a host that runs several. One unknown id leaves nothing to compare with.
     fn of_any_local_broker(context: &Context) -> Self {
         let candidates = find_candidates(context).unwrap_or_default().candidates;
-        let each: Vec<Self> = candidates.iter().map(Self::of_broker).collect();
-        if each.iter().any(|cluster| cluster.ids.is_empty()) {
+        let clusters: Vec<Self> = candidates.iter().map(Self::of_broker).collect();
+        if clusters.iter().any(|cluster| cluster.ids.is_empty()) {
             return Self::default();
         }
-        Self { ids: each.into_iter().flat_map(|cluster| cluster.ids).collect(), unconfirmed: None }
+        Self { ids: clusters.into_iter().flat_map(|cluster| cluster.ids).collect(), unconfirmed_reason: None }
     }
 
-    /// Returns the id, if exactly one is expected.
     pub(crate) fn id(&self) -> Option<&str> {
-        if self.ids.len() != 1 {
-            return None;
-        }
-        self.ids.first().map(String::as_str)
+        if self.ids.len() == 1 { self.ids.first().map(String::as_str) } else { None }
     }
 }
 
-/// Refuses a change unless the local log dirs, the plan and the brokers all name the same cluster.
+/// Refuses a change unless the local log dirs, the plan (`planned`) and the brokers (`live`) all name the same cluster.
 ///
 /// `client` has already compared the brokers' id with the local one, if that is known.
 pub(crate) fn confirm_cluster(client: &Client, planned: Option<&str>, live: Option<&str>) -> Result<(), OpError> {
@@ -551,7 +543,7 @@ pub(crate) fn confirm_cluster(client: &Client, planned: Option<&str>, live: Opti
         )
         .code(ErrorCode::ClusterMismatch));
     };
-    if let Some(reason) = client.unconfirmed() {
+    if let Some(reason) = client.why_unconfirmed() {
         return Err(OpError::refused(format!(
             "cannot confirm that cluster {live} is the cluster of this host's broker: {reason}"
         ))
@@ -584,9 +576,9 @@ pub(crate) fn controller_client(
     let login = if has_plaintext_controllers(node) {
         LoginChoice::Anonymous
     } else {
-        LoginChoice::of(context, Some(node), Peers::Controllers)?
+        LoginChoice::choose(context, Some(node), PeerKind::Controllers)?
     };
-    Ok(login.connector(context)?.client(vec![address.clone()]))
+    Ok(login.client_factory(context)?.new_client(vec![address.clone()]))
 }
 
 /// Checks whether the controller listener needs a login, and the operator has chosen none.
@@ -595,5 +587,5 @@ pub(crate) fn lacks_controller_login(context: &Context, node: &BrokerCandidate) 
 }
 
 fn has_plaintext_controllers(node: &BrokerCandidate) -> bool {
-    PeerListener::of(&node.broker, Peers::Controllers).is_plaintext()
+    PeerListener::for_peers(&node.broker, PeerKind::Controllers).is_plaintext()
 }

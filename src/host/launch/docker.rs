@@ -1,8 +1,7 @@
 //! Describes a container of Docker or Podman (the *engine*) from the JSON of `container inspect`: its state, mounts,
 //! layers and networks.
 //!
-//! `route` resolves a host name as the container does, so that krescue can reach peers such as `kafka-2:9092` from
-//! outside.
+//! It also resolves a host name as the container does, so that krescue can reach peers such as `kafka-2:9092`.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -13,9 +12,9 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 
 use super::inventory::{self, EngineVolume};
-use crate::client::network::{Namespace, NetworkPath};
+use crate::client::network::{NetworkNamespace, NetworkPath};
 use crate::observe::container_engine::ContainerEngine;
-use crate::observe::{ContainerName, is_listening, read_text};
+use crate::observe::{ContainerIdentity, is_listening, read_small_text};
 use crate::terms::Timestamp;
 
 const PROJECT_LABEL: &str = "com.docker.compose.project";
@@ -51,7 +50,7 @@ pub(super) struct DockerContainer {
     pub(super) home: PathBuf,
     #[serde(skip)]
     pub(super) engine: ContainerEngine,
-    /// Whether the engine has reported this. Docker's files do not change while it is down.
+    /// Whether the engine gave this answer. Otherwise it is from Docker's files, which do not change while it is down.
     #[serde(skip)]
     pub(super) is_answer: bool,
     /// `/`, except in tests.
@@ -173,23 +172,23 @@ pub(crate) enum ContainerStorage {
 
 impl DockerState {
     pub(super) fn started_at(&self) -> Option<Timestamp> {
-        time(&self.started_at)
+        parse_time(&self.started_at)
     }
 
     pub(super) fn finished_at(&self) -> Option<Timestamp> {
-        time(&self.finished_at)
+        parse_time(&self.finished_at)
     }
 }
 
-/// The engines give the year 1 for what has not happened yet.
-fn time(text: &str) -> Option<Timestamp> {
+/// Parses a time of the engines, which give the year 1 for what has not happened yet.
+fn parse_time(text: &str) -> Option<Timestamp> {
     let ms = text.parse::<jiff::Timestamp>().ok()?.as_millisecond();
     (ms > 0).then_some(Timestamp(ms))
 }
 
 impl HostConfig {
     /// Checks whether an option has asked for `volume` by its name.
-    pub(super) fn names(&self, volume: &str) -> bool {
+    pub(super) fn requests_volume(&self, volume: &str) -> bool {
         self.binds.iter().flatten().any(|bind| bind.split(':').next() == Some(volume))
             || self.mounts.iter().flatten().any(|mount| mount.source == Path::new(volume))
     }
@@ -200,6 +199,8 @@ impl HostConfig {
 }
 
 impl DockerMount {
+    /// Returns the mount's directory on the host. The `source` of a volume may be missing. If the volume binds a host
+    /// directory (`o=bind`), `source` is an empty directory while no container runs.
     fn on_host(&self) -> &Path {
         match &self.volume {
             Some(volume) if volume.bound_dir().is_some() || !self.source.is_absolute() => volume.dir(),
@@ -219,7 +220,7 @@ impl DockerContainer {
     }
 
     /// Returns its `--user`, and the groups of `--group-add`.
-    pub(super) fn user(&self) -> (&str, Vec<String>) {
+    pub(super) fn user_and_groups(&self) -> (&str, Vec<String>) {
         (&self.config.user, self.host_config.group_add.clone().unwrap_or_default())
     }
 
@@ -234,7 +235,7 @@ impl DockerContainer {
     }
 
     /// Returns the `log_file`, or else a copy of the output that the engine has.
-    pub(super) fn output(&self) -> Option<PathBuf> {
+    pub(super) fn output_file(&self) -> Option<PathBuf> {
         match self.log_file() {
             Some(file) => Some(file.to_owned()),
             None if self.is_answer => self.engine.output_file(&self.id, self.name(), self.state.finished_at()),
@@ -246,13 +247,13 @@ impl DockerContainer {
         self.name.trim_start_matches('/')
     }
 
-    pub(super) fn names(&self) -> ContainerName {
+    pub(super) fn name_and_image(&self) -> ContainerIdentity {
         let paths = ["working_dir", "config_files"].map(|suffix| self.label(&format!("{PROJECT_LABEL}.{suffix}")));
         let project_paths = paths.into_iter().flatten().flat_map(|list| list.split(',')).map(PathBuf::from).collect();
-        ContainerName { name: self.name().to_owned(), image: self.config.image.clone(), project_paths }
+        ContainerIdentity { name: self.name().to_owned(), image: self.config.image.clone(), project_paths }
     }
 
-    pub(super) fn project(&self) -> Option<&str> {
+    pub(super) fn compose_project(&self) -> Option<&str> {
         self.label(PROJECT_LABEL)
     }
 
@@ -276,6 +277,7 @@ impl DockerContainer {
         self.config.image.contains("kafka") || self.variables().keys().any(|name| name.starts_with("KAFKA_"))
     }
 
+    /// Returns its `--stop-timeout`. A negative one means that there is no limit, and gives `u64::MAX`.
     pub(super) fn stop_seconds(&self) -> Option<u64> {
         self.config.stop_timeout.map(|timeout| u64::try_from(timeout).unwrap_or(u64::MAX))
     }
@@ -286,7 +288,6 @@ impl DockerContainer {
         mounts.map(|mount| (mount.destination.clone(), mount.on_host().to_owned())).collect()
     }
 
-    /// Returns each volume with its mount point in the container.
     pub(super) fn volumes(&self) -> impl Iterator<Item = (&Path, &EngineVolume)> {
         self.mounts.iter().flatten().filter_map(|mount| Some((mount.destination.as_path(), mount.volume.as_ref()?)))
     }
@@ -313,11 +314,12 @@ impl DockerContainer {
             (point, storage)
         });
         // Of two at the same place, the later one counts: `--tmpfs` replaces a volume of the image.
-        let memory =
-            self.host_config.tmpfs.iter().flat_map(BTreeMap::keys).map(|path| (path.clone(), ContainerStorage::Memory));
-        let all = [("/dev/shm".into(), ContainerStorage::Memory)].into_iter().chain(mounts).chain(memory);
-        let deepest = all.filter(|mount| dir.starts_with(&mount.0)).max_by_key(|mount| mount.0.components().count());
-        deepest.map_or(ContainerStorage::Layer, |mount| mount.1)
+        let tmpfs_points = self.host_config.tmpfs.iter().flat_map(BTreeMap::keys);
+        let tmpfs = tmpfs_points.map(|point| (point.clone(), ContainerStorage::Memory));
+        let all = [(PathBuf::from("/dev/shm"), ContainerStorage::Memory)].into_iter().chain(mounts).chain(tmpfs);
+        let above = all.filter(|(point, _)| dir.starts_with(point));
+        let deepest = above.max_by_key(|(point, _)| point.components().count());
+        deepest.map_or(ContainerStorage::Layer, |(_, storage)| storage)
     }
 
     /// Returns the directories that hold its files, the writable one first.
@@ -329,7 +331,7 @@ impl DockerContainer {
                 Some([upper.as_str()].into_iter().chain(lower).map(PathBuf::from).collect())
             }
             // Docker reports no directories for vfs and for containerd's store.
-            (None, ContainerEngine::Docker) => inventory::layers(&self.root, &self.driver, &self.id),
+            (None, ContainerEngine::Docker) => inventory::stored_layers(&self.root, &self.driver, &self.id),
             (None, ContainerEngine::Podman) => None,
         }
     }
@@ -338,7 +340,7 @@ impl DockerContainer {
         self.network_settings.networks.iter().flatten()
     }
 
-    pub(super) fn is_on(&self, network: &str) -> bool {
+    pub(super) fn is_on_network(&self, network: &str) -> bool {
         self.endpoints().any(|(name, _)| name == network)
             || network == "host" && self.host_config.network_mode == network
     }
@@ -348,10 +350,11 @@ impl DockerContainer {
         published.any(|binding| binding.host_port.parse() == Ok(port))
     }
 
-    fn namespace(&self) -> Option<Namespace> {
-        Some(Namespace(Some(File::open(self.root.join(format!("proc/{}/ns/net", self.pid()?))).ok()?)))
+    fn net_namespace(&self) -> Option<NetworkNamespace> {
+        Some(NetworkNamespace(Some(File::open(self.root.join(format!("proc/{}/ns/net", self.pid()?))).ok()?)))
     }
 
+    /// Checks whether `host` is this container's address, name or alias on `network`.
     fn is_named(&self, host: &str, network: &str, endpoint: &Endpoint) -> bool {
         let short = host.strip_suffix(network).and_then(|rest| rest.strip_suffix('.')).unwrap_or(host);
         let aliases = endpoint.aliases.iter().flatten().map(String::as_str);
@@ -368,7 +371,7 @@ impl DockerContainer {
             words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
         };
         let file = if self.hosts_path.is_absolute() { self.hosts_path.clone() } else { self.home.join("hosts") };
-        read_text(&file).unwrap_or_default().lines().filter_map(address).collect()
+        read_small_text(&file).unwrap_or_default().lines().filter_map(address).collect()
     }
 
     /// Returns the addresses and the network namespace through which the container reaches `host`, or `None` if krescue
@@ -376,44 +379,49 @@ impl DockerContainer {
     ///
     /// It tries loopback inside the container, the container's `/etc/hosts`, the containers on the same networks, and
     /// then Docker's name server. A peer container that is stopped gives an error.
-    pub(super) fn route(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
+    pub(super) fn network_path_to(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
+        // The `Vec` would collect notes about unreadable directories, which are not needed here.
         let mut all = Self::all(&self.root, &mut Vec::new());
         all.retain(|container| container.engine == self.engine);
         // Compose gives a recreated container the same name.
-        let own = all
-            .iter()
-            .find(|container| container.name() == self.name())
-            .filter(|container| !container.is_on("host"))?;
-        let path = |ips: Vec<IpAddr>, namespace| {
+        let current = all.iter().find(|container| container.name() == self.name());
+        // A container on the host's network reaches `host` as krescue does.
+        let own = current.filter(|container| !container.is_on_network("host"))?;
+        let path_via = |ips: Vec<IpAddr>, namespace| {
             let addresses: Vec<_> = ips.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
             (!addresses.is_empty()).then_some(Ok(NetworkPath { addresses, namespace }))
         };
         let endpoints =
             all.iter().flat_map(|peer| peer.endpoints().map(move |(network, endpoint)| (peer, network, endpoint)));
-        let mut peers = endpoints.filter(|(_, network, _)| own.is_on(network));
-        let literal = if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.parse::<IpAddr>().ok() };
-        if let Some(ip) = literal.filter(IpAddr::is_loopback) {
-            // A broker advertises a published port as localhost, for the clients on this host.
-            let is_inside =
-                is_listening(&self.root.join("proc"), own.pid()?, &[port]) && !peers.any(|peer| peer.0.publishes(port));
-            return if is_inside { path(vec![ip], own.namespace()?) } else { None };
+        let mut peers = endpoints.filter(|(_, network, _)| own.is_on_network(network));
+        let as_ip = if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.parse::<IpAddr>().ok() };
+        if let Some(ip) = as_ip.filter(IpAddr::is_loopback) {
+            // The loopback is the container's if it listens on the port there. But a port that a container publishes is
+            // reached on this host, because brokers advertise such ports as localhost for this host's clients.
+            let listens_inside = is_listening(&self.root.join("proc"), own.pid()?, &[port]);
+            let is_inside = listens_inside && !peers.any(|(peer, ..)| peer.publishes(port));
+            return if is_inside { path_via(vec![ip], own.net_namespace()?) } else { None };
         }
         // Another container may have the address that a stopped one has left in its file.
         let is_outdated = own.pid().is_none() && host == own.config.hostname;
-        if !is_outdated && let Some(found) = path(own.in_hosts_file(host), own.namespace().unwrap_or_default()) {
+        if !is_outdated && let Some(found) = path_via(own.in_hosts_file(host), own.net_namespace().unwrap_or_default())
+        {
             return Some(found);
         }
-        let named = peers.filter(|(peer, network, endpoint)| peer.is_named(host, network, endpoint));
-        if let Some((peer, _, endpoint)) = named.min_by_key(|peer| peer.0.pid().is_none()) {
-            return match peer.namespace() {
-                Some(theirs) => path(vec![endpoint.ip_address.parse().ok()?], own.namespace().unwrap_or(theirs)),
+        let matching = peers.filter(|(peer, network, endpoint)| peer.is_named(host, network, endpoint));
+        if let Some((peer, _, endpoint)) = matching.min_by_key(|(peer, ..)| peer.pid().is_none()) {
+            return match peer.net_namespace() {
+                Some(peer_net) => {
+                    // A stopped container has no network namespace, so krescue then connects from the peer's.
+                    path_via(vec![endpoint.ip_address.parse().ok()?], own.net_namespace().unwrap_or(peer_net))
+                }
                 None => Some(Err(io::Error::other(format!("the container {} is not running", peer.name())))),
             };
         }
-        if literal.is_some() || self.engine != ContainerEngine::Docker {
+        if as_ip.is_some() || self.engine != ContainerEngine::Docker {
             return None;
         }
-        let namespace = own.namespace()?;
-        path(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
+        let namespace = own.net_namespace()?;
+        path_via(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
     }
 }

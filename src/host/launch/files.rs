@@ -9,12 +9,13 @@ use std::path::{Component, Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::mounts_seen_from_here;
-use crate::observe::{jar_dirs_in, open_under};
+use crate::observe::{jar_dirs_in, path_under_root};
 
+/// The directories that the common images install Kafka in.
 const IMAGE_HOMES: [&str; 3] = ["/opt/kafka", "/opt/bitnami/kafka", "/usr"];
 /// Linux follows this many symbolic links in one path.
 const MAX_LINKS: usize = 40;
-/// No path exists below this one.
+/// The root for paths that cannot be resolved. Nothing can exist below it.
 const NOWHERE: &str = "/dev/null";
 
 /// Where the files of a container are on its host.
@@ -27,19 +28,15 @@ pub(super) struct ContainerFiles {
 }
 
 impl ContainerFiles {
-    pub(super) fn new(mounts: Vec<(PathBuf, PathBuf)>, layers: Vec<PathBuf>) -> Self {
-        Self { mounts, layers }
-    }
-
     /// Returns the directories that may hold Kafka's jars. A layer that adds a plug-in has none of Kafka's own.
     pub(super) fn jar_dirs(&self) -> Vec<PathBuf> {
         let dirs =
             IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home))).filter_map(|dir| self.resolve(&dir));
-        dirs.flat_map(|dir| self.copies(&dir)).filter(|copy| !copy.is_symlink()).collect()
+        dirs.flat_map(|dir| self.host_copies(&dir)).filter(|copy| !copy.is_symlink()).collect()
     }
 
-    /// Checks whether a path of this host is in one of the container's mounts.
-    pub(super) fn is_mounted(&self, path: &Path) -> bool {
+    /// Checks whether a path of this host is in one of the container's mounts, other than its root.
+    pub(super) fn is_in_mount(&self, path: &Path) -> bool {
         self.mounts.iter().any(|(point, host)| point.parent().is_some() && path.starts_with(host))
     }
 
@@ -62,59 +59,60 @@ impl ContainerFiles {
     /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
     pub(super) fn on_host(&self, path: &Path) -> PathBuf {
         self.resolve(path).map_or_else(
-            || open_under(Path::new(NOWHERE), path),
-            |resolved| self.place(&resolved).components().collect(),
+            || path_under_root(Path::new(NOWHERE), path),
+            |resolved| self.locate_resolved(&resolved).components().collect(),
         )
     }
 
     /// Resolves `..` and symbolic links as the container would: an absolute link starts again at the container's root.
     /// Returns `None` after `MAX_LINKS` links.
     fn resolve(&self, path: &Path) -> Option<PathBuf> {
-        let parts = |path: &Path| -> Vec<OsString> {
-            let named =
+        let reversed_parts = |path: &Path| -> Vec<OsString> {
+            let significant =
                 path.components().filter(|component| matches!(component, Component::Normal(_) | Component::ParentDir));
-            named.rev().map(|component| component.as_os_str().to_owned()).collect()
+            significant.rev().map(|component| component.as_os_str().to_owned()).collect()
         };
-        let mut done = PathBuf::from("/");
-        let mut left = parts(path);
+        let mut resolved = PathBuf::from("/");
+        let mut remaining = reversed_parts(path);
         let mut links = 0;
-        while let Some(part) = left.pop() {
+        while let Some(part) = remaining.pop() {
             if part == ".." {
-                done.pop();
+                resolved.pop();
                 continue;
             }
-            let next = done.join(part);
-            match self.place(&next).read_link() {
-                Ok(target) if !self.mounts.iter().any(|mount| mount.0 == next) => {
+            let next = resolved.join(part);
+            match self.locate_resolved(&next).read_link() {
+                // A mount point is not followed: a link there is one of the host, which the container does not see.
+                Ok(target) if !self.mounts.iter().any(|(point, _)| *point == next) => {
                     links += 1;
                     if links > MAX_LINKS {
                         return None;
                     }
                     if target.is_absolute() {
-                        done = PathBuf::from("/");
+                        resolved = PathBuf::from("/");
                     }
-                    left.extend(parts(&target));
+                    remaining.extend(reversed_parts(&target));
                 }
-                _ => done = next,
+                _ => resolved = next,
             }
         }
-        Some(done)
+        Some(resolved)
     }
 
     /// Returns each directory of the container with its place on this host.
-    pub(super) fn places(&self) -> Vec<(PathBuf, PathBuf)> {
+    pub(super) fn dir_mappings(&self) -> Vec<(PathBuf, PathBuf)> {
         let layers = self.layers.iter().map(|layer| (PathBuf::from("/"), layer.clone()));
         self.mounts.iter().cloned().chain(layers).collect()
     }
 
     /// Returns this host's path of a resolved container path. A file that does not exist is placed in the top layer.
-    fn place(&self, path: &Path) -> PathBuf {
-        let in_top_layer = || open_under(self.layers.first().map_or(Path::new(NOWHERE), PathBuf::as_path), path);
-        self.copies(path).into_iter().next().unwrap_or_else(in_top_layer)
+    fn locate_resolved(&self, path: &Path) -> PathBuf {
+        let in_top_layer = || path_under_root(self.layers.first().map_or(Path::new(NOWHERE), PathBuf::as_path), path);
+        self.host_copies(path).into_iter().next().unwrap_or_else(in_top_layer)
     }
 
     /// Returns the place of a path without symbolic links in its mount, or else in each layer that has it.
-    fn copies(&self, path: &Path) -> Vec<PathBuf> {
+    fn host_copies(&self, path: &Path) -> Vec<PathBuf> {
         let mounts = self.mounts.iter();
         let mounts = mounts.filter_map(|(point, host)| Some((point, host.join(path.strip_prefix(point).ok()?))));
         if let Some((_, found)) = mounts.max_by_key(|(point, _)| point.components().count()) {
@@ -122,10 +120,11 @@ impl ContainerFiles {
             return vec![found.components().collect()];
         }
         // A lower layer can have a link where a higher one has a directory.
-        let has = |layer: &&PathBuf| {
+        let has_path = |layer: &&PathBuf| {
             let mut dirs = path.ancestors().skip(1).filter(|dir| dir.parent().is_some());
-            open_under(layer, path).symlink_metadata().is_ok() && !dirs.any(|dir| open_under(layer, dir).is_symlink())
+            path_under_root(layer, path).symlink_metadata().is_ok()
+                && !dirs.any(|dir| path_under_root(layer, dir).is_symlink())
         };
-        self.layers.iter().filter(has).map(|layer| open_under(layer, path)).collect()
+        self.layers.iter().filter(has_path).map(|layer| path_under_root(layer, path)).collect()
     }
 }

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use super::Launch;
 use super::files::ContainerFiles;
-use crate::format::config_table::Release;
+use crate::format::config_table::ReleaseSettings;
 use crate::format::properties::{Properties, Property};
-use crate::host::pod::spec::variables_after;
-use crate::observe::{Script, read_text};
-use crate::settings::input::provide_input;
+use crate::host::pod::spec::variables_after_command;
+use crate::observe::{ScriptStarts, read_small_text};
+use crate::settings::input::set_input_in_memory;
 
 /// The configurations that the Confluent, Strimzi, Bitnami and Apache images generate, and the one that Strimzi mounts.
 const GENERATED_CONFIGS: [&str; 6] = [
@@ -62,11 +62,11 @@ const LAYOUTS: [ImageLayout; 3] = [
     },
 ];
 
-/// Returns the setting that a variable stands for.
-pub(super) fn key_of(variable: &str, prefix: &str) -> Option<String> {
+/// Returns the Kafka setting that a variable stands for. In its name, `_` is a dot, `__` is `_` and `___` is `-`.
+pub(super) fn setting_of_variable(variable: &str, prefix: &str) -> Option<String> {
     let key = variable.strip_prefix(prefix)?.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_");
     let is_known = ["listener.name.", "config.providers"].iter().any(|known_prefix| key.starts_with(known_prefix))
-        || Release::all().any(|release| release.keys().contains_key(key.as_str()));
+        || ReleaseSettings::all().any(|release| release.keys().contains_key(key.as_str()));
     is_known.then_some(key)
 }
 
@@ -74,7 +74,7 @@ pub(super) fn key_of(variable: &str, prefix: &str) -> Option<String> {
 pub(super) struct IdleContainer {
     pub(super) files: ContainerFiles,
     /// The host directory of the container's writable layer. It is `None` for a pod, which loses it at a stop.
-    pub(super) written: Option<PathBuf>,
+    pub(super) writable_layer: Option<PathBuf>,
     pub(super) command: Vec<String>,
     pub(super) variables: BTreeMap<String, String>,
     /// The path that stands for a derived configuration. No file has it, because the variables may hold passwords.
@@ -83,22 +83,24 @@ pub(super) struct IdleContainer {
 
 impl IdleContainer {
     /// Returns how the container starts its broker (a `Launch`). The configuration is the empty path if it is unknown.
-    pub(super) fn launch(self, found_by: String) -> Launch {
-        let named = Script::of_container(&self.command, &self.variables);
-        let named =
-            named.and_then(|command| Some((self.file(command.config.as_ref()?)?, command.overrides, command.cwd)));
-        let (config, overrides, cwd) = named.unwrap_or_else(|| (self.config().unwrap_or_default(), Vec::new(), None));
+    pub(super) fn into_launch(self, found_by: String) -> Launch {
+        // If the command runs Kafka's own start script, it names the file. Otherwise the image's script decides.
+        let start = ScriptStarts::start_in_container(&self.command, &self.variables);
+        let start =
+            start.and_then(|command| Some((self.find_file(command.config.as_ref()?)?, command.overrides, command.cwd)));
+        let (config, overrides, cwd) =
+            start.unwrap_or_else(|| (self.image_config().unwrap_or_default(), Vec::new(), None));
         let mut launch = Launch {
             overrides,
             is_config_derived: config == self.derived_path,
             variables: self.variables,
             ..Launch::of_config(found_by, &config, cwd)
         };
-        launch.add_jars(self.files.jar_dirs(), super::in_dir);
-        Launch { container: Some(self.files), ..launch }
+        launch.add_jars(self.files.jar_dirs(), super::jar_location_text);
+        Launch { container_files: Some(self.files), ..launch }
     }
 
-    fn file(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
+    fn find_file(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
         Some(self.files.on_host(path.as_ref())).filter(|file| file.is_file())
     }
 
@@ -106,62 +108,66 @@ impl IdleContainer {
     ///
     /// A generated file is used if it has every key that the operator has set, and is not older than the operator's
     /// mounted file. Otherwise the settings are derived from the variables, and kept in memory under `derived_path`.
-    fn config(&self) -> Option<PathBuf> {
+    fn image_config(&self) -> Option<PathBuf> {
         // Only a file that is mounted or that the container wrote counts. One that came with the image is a sample.
         let is_own = |file: &PathBuf| {
-            self.files.is_mounted(file) || self.written.as_ref().is_some_and(|top| file.starts_with(top))
+            self.files.is_in_mount(file) || self.writable_layer.as_ref().is_some_and(|top| file.starts_with(top))
         };
-        let generated = GENERATED_CONFIGS.iter().filter_map(|config| self.file(config)).find(is_own);
+        let generated = GENERATED_CONFIGS.iter().filter_map(|config| self.find_file(config)).find(is_own);
         // A configuration that is mounted as a single file is used as it is.
         let is_final = self.files.mounts.iter().any(|(_, host)| Some(host) == generated.as_ref());
-        let Some(layout) = LAYOUTS.iter().find(|layout| !is_final && self.file(layout.start_script).is_some()) else {
+        let Some(layout) = LAYOUTS.iter().find(|layout| !is_final && self.find_file(layout.start_script).is_some())
+        else {
             return generated;
         };
-        let Some(settings) = self.settings(layout) else {
+        let Some(settings) = self.operator_settings(layout) else {
             return generated;
         };
         let modified = |file: &Path| file.metadata().and_then(|stat| stat.modified()).ok();
         let edited_at = self.mounted_config(layout).and_then(|config| modified(&config));
-        let has_all = |file: Properties| settings.keys().all(|key| file.get(key).is_some());
-        if generated.as_deref().filter(|file| modified(file) >= edited_at).and_then(read).is_some_and(has_all) {
+        let has_all_keys = |file: Properties| settings.keys().all(|key| file.get(key).is_some());
+        let current = generated.as_deref().filter(|file| modified(file) >= edited_at);
+        if current.and_then(read_properties).is_some_and(has_all_keys) {
             return generated;
         }
-        provide_input(&self.derived_path, derived(settings, layout).encode("derived from the container's variables"));
+        let derived = with_image_defaults(settings, layout);
+        set_input_in_memory(&self.derived_path, derived.encode("derived from the container's variables"));
         Some(self.derived_path.clone())
     }
 
     fn mounted_config(&self, layout: &ImageLayout) -> Option<PathBuf> {
-        self.file(layout.replacement.or(layout.base)?)
+        self.find_file(layout.replacement.or(layout.base)?)
     }
 
-    /// Returns what the operator has set. It is `None` if that is too little for a broker, or if the command may change it.
-    fn settings(&self, layout: &ImageLayout) -> Option<BTreeMap<String, String>> {
+    /// Returns what the operator has set, or `None` if that is too little for a broker or the command may change it.
+    fn operator_settings(&self, layout: &ImageLayout) -> Option<BTreeMap<String, String>> {
         let mounted = self.mounted_config(layout);
-        let has_variables = mounted.is_none() || layout.replacement.is_none();
-        let base = mounted.map_or(Some(Properties::default()), |file| read(&file))?;
+        let uses_variables = mounted.is_none() || layout.replacement.is_none();
+        let base = mounted.map_or(Some(Properties::default()), |file| read_properties(&file))?;
         let mut settings: BTreeMap<_, _> =
             base.entries.into_iter().map(|property| (property.key, property.value)).collect();
-        for (name, value) in variables_after(&self.command, &self.variables)? {
-            if !has_variables {
-                continue;
+        // This is `None` if the command is not understood. A single value is `None` if the shell computes it.
+        let variables = variables_after_command(&self.command, &self.variables)?;
+        if uses_variables {
+            for (name, value) in variables {
+                let Some(key) = setting_of_variable(&name, layout.prefix) else { continue };
+                match value {
+                    Some(value) => settings.insert(key, value),
+                    None if COMPUTED_KEYS.contains(&key.as_str()) => settings.remove(&key),
+                    None => return None,
+                };
             }
-            match (key_of(&name, layout.prefix), value) {
-                (Some(key), Some(value)) => settings.insert(key, value),
-                (Some(key), None) if COMPUTED_KEYS.contains(&key.as_str()) => settings.remove(&key),
-                (Some(_), None) => return None,
-                (None, _) => None,
-            };
         }
         ["process.roles", "zookeeper.connect"].iter().any(|key| settings.contains_key(*key)).then_some(settings)
     }
 }
 
-fn read(file: &Path) -> Option<Properties> {
-    Properties::parse(read_text(file).ok()?.as_bytes()).ok()
+fn read_properties(file: &Path) -> Option<Properties> {
+    Properties::parse(read_small_text(file).ok()?.as_bytes()).ok()
 }
 
 /// Adds the image's defaults for the log dirs and the listeners.
-fn derived(mut settings: BTreeMap<String, String>, layout: &ImageLayout) -> Properties {
+fn with_image_defaults(mut settings: BTreeMap<String, String>, layout: &ImageLayout) -> Properties {
     if let Some(dirs) = layout.log_dirs {
         settings.entry("log.dirs".to_owned()).or_insert_with(|| dirs.to_owned());
     }

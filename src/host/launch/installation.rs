@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use super::{Launch, in_dir};
+use super::{Launch, jar_location_text};
 use crate::host::candidate::real_path;
-use crate::observe::container_engine::refresh_output;
-use crate::observe::{USUAL_CONFIGS, jar_dirs_in, open_under, read_text, version_of_jar_dir};
+use crate::observe::container_engine::refresh_output_copy;
+use crate::observe::{USUAL_CONFIGS, jar_dirs_in, path_under_root, read_small_text, version_of_jar_dir};
 use crate::terms::rights;
 
 /// The directories that Kafka is unpacked or installed into.
@@ -60,9 +60,9 @@ const SYSTEM_PLACES: [&str; 8] = [
     "tmp/strimzi.properties",
 ];
 /// Confluent's image generates this file. A `server.properties` beside it is a sample.
-const GENERATED: &str = "/etc/kafka/kafka.properties";
+const CONFLUENT_GENERATED_CONFIG: &str = "/etc/kafka/kafka.properties";
 /// Cloudera Manager writes a new directory with a higher number for each startup.
-const CLOUDERA: &str = "/var/run/cloudera-scm-agent/process/*-KAFKA_BROKER";
+const CLOUDERA_PROCESS_DIRS: &str = "/var/run/cloudera-scm-agent/process/*-KAFKA_BROKER";
 /// The words in the name of a broker's configuration, as opposed to a client's or a connector's.
 const BROKER_WORDS: [&str; 6] = ["server", "broker", "controller", "kafka", "node", "kraft"];
 
@@ -71,7 +71,6 @@ const LOG_NAMES: [&str; 2] = ["server.log", "kafka.log"];
 /// The files to which `kafka-server-start.sh -daemon` and Bigtop's init script send the output of the JVM.
 pub(crate) const DAEMON_OUTPUTS: [&str; 2] = ["kafkaServer.out", "kafka-server.out"];
 const LOG4J_CONFIGS: [&str; 3] = ["log4j.properties", "log4j2.yaml", "log4j2.properties"];
-/// The dirs that packages log to.
 const PACKAGE_LOG_DIRS: [&str; 3] =
     ["/var/log/kafka", "/var/log/confluent/kafka", "/var/snap/*kafka*/common/var/log/kafka"];
 /// The log directories of a controller that Confluent's Ansible roles or the snap install, possibly beside a broker.
@@ -81,23 +80,23 @@ const CLOUDERA_LOG: &str = "/var/log/kafka/kafka-broker-*.log";
 
 /// Returns the existing paths under `root` that match `pattern`, in which `*` stands for any part of a visible name.
 /// `notes` gets a sentence for each of Kafka's directories that cannot be entered.
-pub(crate) fn expand(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec<PathBuf> {
+pub(crate) fn expand_glob(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec<PathBuf> {
     let mut found = vec![root.to_owned()];
     for part in pattern.split('/').filter(|part| !part.is_empty()) {
         for dir in std::mem::take(&mut found) {
-            let inside = if part.contains('*') {
+            let matches = if part.contains('*') {
                 dir.read_dir().map(|entries| {
                     let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-                    let names = names.filter(|name| !name.starts_with('.') && is_match(part, name));
+                    let names = names.filter(|name| !name.starts_with('.') && matches_pattern(part, name));
                     names.map(|name| dir.join(name)).collect::<BTreeSet<_>>()
                 })
             } else {
                 dir.join(part).metadata().map(|_| [dir.join(part)].into())
             };
-            let is_kafkas = ["kafka", "cloudera"].iter().any(|name| dir.to_string_lossy().contains(name));
-            match inside {
+            let is_kafka_dir = ["kafka", "cloudera"].iter().any(|name| dir.to_string_lossy().contains(name));
+            match matches {
                 Ok(paths) => found.extend(paths),
-                Err(error) if error.kind() == ErrorKind::PermissionDenied && is_kafkas => {
+                Err(error) if error.kind() == ErrorKind::PermissionDenied && is_kafka_dir => {
                     let note = format!(
                         "{} cannot be read: {error}. {}, or pass --config.",
                         dir.display(),
@@ -114,20 +113,20 @@ pub(crate) fn expand(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec
     found
 }
 
-fn is_match(pattern: &str, name: &str) -> bool {
+fn matches_pattern(pattern: &str, name: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else {
         return pattern == name;
     };
     name.strip_prefix(start)
-        .is_some_and(|name| (0..=name.len()).any(|at| name.get(at..).is_some_and(|tail| is_match(rest, tail))))
+        .is_some_and(|name| (0..=name.len()).any(|at| name.get(at..).is_some_and(|tail| matches_pattern(rest, tail))))
 }
 
 /// Returns the directories that hold Kafka's jars, including the working directory and those in it.
-fn homes(root: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
-    let mut homes: Vec<PathBuf> = HOMES.iter().flat_map(|pattern| expand(root, pattern, notes)).collect();
+fn installed_homes(root: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
+    let mut homes: Vec<PathBuf> = HOMES.iter().flat_map(|pattern| expand_glob(root, pattern, notes)).collect();
     if let Ok(cwd) = std::env::current_dir() {
-        let cwd = open_under(root, &cwd);
-        homes.extend(expand(&cwd, "*kafka*", &mut Vec::new()));
+        let cwd = path_under_root(root, &cwd);
+        homes.extend(expand_glob(&cwd, "*kafka*", &mut Vec::new()));
         homes.push(cwd);
     }
     homes.retain(|home| jar_dirs_in(home).iter().any(|dir| has_broker_jar(dir)));
@@ -139,58 +138,62 @@ fn has_broker_jar(dir: &Path) -> bool {
     version_of_jar_dir(dir).is_some_and(|found| found.jar.starts_with("kafka_2."))
 }
 
-/// Returns the files that may be a broker's configuration. With each comes its rank, if it has one: of two files with the
-/// same log dirs, the one with the lower rank is in use.
+/// Returns the files that may be a broker's configuration, each with its rank if it has one. Of two files with the same
+/// log dirs, the one with the lower rank is in use.
 pub(in crate::host) fn usual_configs(root: &Path, notes: &mut Vec<String>) -> Vec<(PathBuf, Option<usize>)> {
     let mut ranked = Vec::from_iter(cloudera_config(root, notes));
-    for path in [GENERATED].iter().chain(&USUAL_CONFIGS) {
-        ranked.extend(expand(root, path, notes));
+    for path in [CONFLUENT_GENERATED_CONFIG].iter().chain(&USUAL_CONFIGS) {
+        ranked.extend(expand_glob(root, path, notes));
     }
-    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS.iter().flat_map(|pattern| expand(root, pattern, notes)).collect();
-    for home in homes(root, notes) {
+    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS.iter().flat_map(|pattern| expand_glob(root, pattern, notes)).collect();
+    for home in installed_homes(root, notes) {
         dirs.extend(HOME_CONFIGS.map(|dir| home.join(dir)));
     }
-    let others = dirs.iter().flat_map(|dir| expand(dir, "*.properties", notes));
+    let others = dirs.iter().flat_map(|dir| expand_glob(dir, "*.properties", notes));
     let others = others.filter(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         BROKER_WORDS.iter().any(|word| name.contains(word))
     });
     let ranked = ranked.into_iter().enumerate().map(|(rank, path)| (path, Some(rank)));
-    let mut seen = BTreeSet::new();
+    let mut real_paths = BTreeSet::new();
     let all = ranked.chain(others.map(|path| (path, None)));
-    all.filter(|(path, _)| path.is_file() && seen.insert(real_path(path))).collect()
+    all.filter(|(path, _)| path.is_file() && real_paths.insert(real_path(path))).collect()
 }
 
 fn cloudera_config(root: &Path, notes: &mut Vec<String>) -> Option<PathBuf> {
     let number = |dir: &PathBuf| dir.file_name()?.to_str()?.split_once('-')?.0.parse::<u64>().ok();
-    let newest = expand(root, CLOUDERA, notes).into_iter().max_by_key(number)?;
-    expand(&newest, "kafka.properties", notes).pop()
+    let newest = expand_glob(root, CLOUDERA_PROCESS_DIRS, notes).into_iter().max_by_key(number)?;
+    expand_glob(&newest, "kafka.properties", notes).pop()
 }
 
 /// Adds the jars and the log of the installation that the launch's configuration belongs to.
 ///
-/// For a configuration that is apart from the jars, that is the host's installation, if all have the same version.
+/// That is the home above the configuration, if there is one. A configuration in one of the `SYSTEM_PLACES` gets the
+/// first installed home instead, but only if all homes have the same Kafka version.
 pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     let config = launch.config.clone();
     launch.unit = launch.unit.take().or_else(|| snap_unit(root, &config));
     for home in config.ancestors().skip(2).take(3) {
         let dirs = jar_dirs_in(home);
-        // Three levels up is only for `HOME/etc/kafka/kraft`.
+        // `home` is one to three levels above the configuration's directory. One level always counts, and more count
+        // only for the layouts in `HOME_CONFIGS`.
         let is_home = HOME_CONFIGS.iter().any(|dir| config.parent() == Some(&home.join(dir)))
             || config.parent().and_then(Path::parent) == Some(home);
         if is_home && home != root && dirs.iter().any(|dir| version_of_jar_dir(dir).is_some()) {
-            launch.add_jars(dirs, in_dir);
+            launch.add_jars(dirs, jar_location_text);
             return launch.server_logs.push(home.join("logs/server.log"));
         }
     }
     if launch.jar.is_some() || !SYSTEM_PLACES.iter().any(|place| config.starts_with(root.join(place))) {
         return;
     }
-    let homes = homes(root, &mut Vec::new());
+    let homes = installed_homes(root, &mut Vec::new());
     let dirs = homes.iter().flat_map(|home| jar_dirs_in(home));
     let jars: BTreeSet<String> = dirs.filter_map(|dir| Some(version_of_jar_dir(&dir)?.jar)).collect();
-    if let (1, Some(home)) = (jars.len(), homes.first()) {
-        launch.add_jars(jar_dirs_in(home), in_dir);
+    if jars.len() == 1
+        && let Some(home) = homes.first()
+    {
+        launch.add_jars(jar_dirs_in(home), jar_location_text);
         launch.server_logs.push(home.join("logs/server.log"));
     }
 }
@@ -211,13 +214,14 @@ impl Launch {
         let mut files = self.server_logs.clone();
         if self.is_in_container() {
             for file in &files {
-                refresh_output(file);
+                // The file may be krescue's copy of `docker logs`, which must first get the newest lines.
+                refresh_output_copy(file);
             }
             return files;
         }
         let config = config.and_then(|path| std::path::absolute(path).ok());
-        let dirs = self.log_dirs_of(Path::new("/"), config.as_deref());
-        files.extend(self.logs_in(&dirs, config.as_deref()));
+        let dirs = self.server_log_dirs(Path::new("/"), config.as_deref());
+        files.extend(self.server_logs_in(&dirs, config.as_deref()));
         files.extend(dirs.iter().flat_map(|dir| DAEMON_OUTPUTS.map(|name| dir.join(name))));
         files.sort();
         files.dedup();
@@ -226,26 +230,25 @@ impl Launch {
 
     /// Adds the server logs that exist in the usual places.
     pub(super) fn add_usual_logs(&mut self, root: &Path) {
-        let dirs = self.log_dirs_of(root, Some(&self.config));
-        let mut files = self.logs_in(&dirs, Some(&self.config));
+        let dirs = self.server_log_dirs(root, Some(&self.config));
+        let mut files = self.server_logs_in(&dirs, Some(&self.config));
         if is_packaged(root, &self.config) {
-            files.extend(expand(root, CLOUDERA_LOG, &mut Vec::new()));
+            files.extend(expand_glob(root, CLOUDERA_LOG, &mut Vec::new()));
         }
         files.retain(|file| file.is_file() && !self.server_logs.contains(file));
         self.server_logs.extend(files);
     }
 
     /// Returns the files in `dirs` with the usual names, and those that the broker's log4j configuration names.
-    fn logs_in(&self, dirs: &[PathBuf], config: Option<&Path>) -> Vec<PathBuf> {
-        let usual = dirs.iter().flat_map(|dir| LOG_NAMES.map(|name| dir.join(name)));
-        let mut files: Vec<PathBuf> = usual.collect();
-        let options = self.variables.get("KAFKA_LOG4J_OPTS");
-        let options = options.into_iter().flat_map(|text| text.split_whitespace());
-        let named = options.filter_map(|option| option.split_once('='));
-        let named = named.filter(|(key, _)| key.contains(".configuration"));
-        let named = named.map(|(_, file)| PathBuf::from(file.trim_start_matches("file:")));
-        let beside = config.into_iter().flat_map(|path| LOG4J_CONFIGS.map(|name| path.with_file_name(name)));
-        for text in named.chain(beside).filter_map(|file| read_text(&file).ok()) {
+    fn server_logs_in(&self, dirs: &[PathBuf], config: Option<&Path>) -> Vec<PathBuf> {
+        let mut files: Vec<PathBuf> = dirs.iter().flat_map(|dir| LOG_NAMES.map(|name| dir.join(name))).collect();
+        let options = self.variables.get("KAFKA_LOG4J_OPTS").into_iter().flat_map(|text| text.split_whitespace());
+        let log4j_in_options = options.filter_map(|option| {
+            let (key, file) = option.split_once('=')?;
+            key.contains(".configuration").then(|| PathBuf::from(file.trim_start_matches("file:")))
+        });
+        let log4j_beside = config.into_iter().flat_map(|path| LOG4J_CONFIGS.map(|name| path.with_file_name(name)));
+        for text in log4j_in_options.chain(log4j_beside).filter_map(|file| read_small_text(&file).ok()) {
             let Some(file) = main_appender_file(&text) else {
                 continue;
             };
@@ -257,24 +260,23 @@ impl Launch {
         files
     }
 
-    /// Returns the possible values of `kafka.logs.dir`.
-    fn log_dirs_of(&self, root: &Path, config: Option<&Path>) -> Vec<PathBuf> {
-        let known = self.server_logs.iter().filter_map(|file| file.parent());
-        let mut dirs: Vec<PathBuf> = known.map(Path::to_owned).collect();
+    /// Returns the possible values of `kafka.logs.dir`, the directory of Kafka's own text logs.
+    fn server_log_dirs(&self, root: &Path, config: Option<&Path>) -> Vec<PathBuf> {
+        let mut dirs: Vec<PathBuf> =
+            self.server_logs.iter().filter_map(|log| log.parent()).map(Path::to_owned).collect();
         let Some(config_dir) = config.and_then(Path::parent) else {
             return dirs;
         };
         dirs.push(config_dir.join("logs"));
         // Kafka 3 keeps its KRaft samples in `config/kraft`.
-        let mut above = config_dir.ancestors().take(2);
-        let home = above.find(|dir| dir.ends_with("config") || dir.ends_with("conf"));
-        dirs.extend(home.and_then(Path::parent).map(|home| home.join("logs")));
+        let config_root = config_dir.ancestors().take(2).find(|dir| dir.ends_with("config") || dir.ends_with("conf"));
+        dirs.extend(config_root.and_then(Path::parent).map(|home| home.join("logs")));
         if is_packaged(root, config_dir) {
-            let is_controller = config_dir.ends_with("controller")
-                || config_dir.ends_with("kraft") && config_dir.starts_with(root.join("var/snap"));
+            let is_snap_controller = config_dir.ends_with("kraft") && config_dir.starts_with(root.join("var/snap"));
+            let is_controller = is_snap_controller || config_dir.ends_with("controller");
             let patterns: &[&str] = if is_controller { &CONTROLLER_LOG_DIRS } else { &PACKAGE_LOG_DIRS };
             for pattern in patterns {
-                dirs.extend(expand(root, pattern, &mut Vec::new()));
+                dirs.extend(expand_glob(root, pattern, &mut Vec::new()));
             }
         }
         dirs

@@ -21,20 +21,20 @@ use self::docker::DockerContainer;
 use self::files::ContainerFiles;
 use super::pod::Pod;
 use super::{BrokerCandidate, BrokerIdentity};
-use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
+use crate::observe::{ContainerIdentity, ContainerUnit, JarVersion, version_of_jar_dir};
 use crate::plan::preflight::BrokerView;
-use crate::settings::{BrokerConfig, ProviderEnvironment, SettingSource, SettingsError, Sourced, own_variable};
+use crate::settings::{BrokerConfig, ProviderEnvironment, SettingSource, SettingsError, Sourced, own_env_variable};
 
-pub(crate) use self::container::{LeftVolume, enter_container_of, entered, log_of_process};
+pub(crate) use self::container::{OrphanedVolume, enter_container_of, entered_container, server_log_of_process};
 pub(crate) use self::docker::ContainerStorage;
 pub(super) use self::installation::usual_configs;
-pub(crate) use self::installation::{DAEMON_OUTPUTS, expand};
-pub(crate) use self::inventory::is_podman_silent;
+pub(crate) use self::installation::{DAEMON_OUTPUTS, expand_glob};
+pub(crate) use self::inventory::is_podman_unresponsive;
 pub(super) use self::inventory::{engine_volumes, image_versions};
-pub(crate) use self::lifecycle::{ContainerRun, Removal, RemovedDir};
+pub(crate) use self::lifecycle::{ContainerRemoval, ContainerRun, RemovedDir};
 pub(crate) use self::service::BrokerService;
 pub(super) use self::sources::{LastBroker, Launches};
-pub(super) use crate::observe::container_engine::docker_dir;
+pub(super) use crate::observe::container_engine::docker_data_root;
 
 /// A way to read a broker's configuration: from its path, overrides, working directory and environment.
 pub(super) type ReadConfig =
@@ -43,7 +43,7 @@ pub(super) type ReadConfig =
 /// How strongly a launch shows that its broker really exists. A launch that *counts* becomes a result of the search,
 /// and a log dir is *used* if it has a `meta.properties`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Standing {
+pub(super) enum LaunchCertainty {
     /// Someone set up or started this broker. It counts even if its log dirs are missing.
     Intended,
     /// A package may have installed it as a sample. Without a used log dir, it counts only if nothing else is found.
@@ -60,46 +60,45 @@ pub(super) enum Standing {
 pub(crate) struct Launch {
     /// How it was found, as in [`BrokerCandidate::found_by`].
     pub(super) found_by: String,
-    pub(super) standing: Standing,
+    pub(super) certainty: LaunchCertainty,
     pub(super) config: PathBuf,
     /// The `--override` values of the command line.
     pub(crate) overrides: Vec<(String, String)>,
     /// The name of a unit or script whose command krescue could not work out, or that has several commands. It may
     /// start the broker with other log dirs than this launch has.
-    pub(crate) unclear_service: Option<String>,
+    pub(crate) ambiguous_service: Option<String>,
     pub(super) cwd: Option<PathBuf>,
     pub(super) variables: BTreeMap<String, String>,
     pid: Option<u32>,
     unit: Option<String>,
     /// The directories that hold the broker's jars and plug-ins.
     pub(crate) jar_dirs: Vec<PathBuf>,
+    /// The Kafka version in the name of a jar, and where that jar was found.
     pub(super) jar: Option<(JarVersion, String)>,
     /// The jar that the broker last ran with, if its jars are gone.
     pub(super) last_jar: Option<JarVersion>,
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
-    /// The translation of the container's paths to this host's, if the broker is in a container.
-    container: Option<ContainerFiles>,
-    /// Its container, if Docker or Podman runs that.
-    docker: Option<DockerContainer>,
+    /// Where the container's files are on this host, if the broker is in a container.
+    container_files: Option<ContainerFiles>,
+    docker_container: Option<DockerContainer>,
     pub(crate) pod: Option<&'static Pod>,
-    /// Whether the configuration is no file, but derived from the container's variables. The image may add more settings.
+    /// Whether the configuration is derived from the container's variables. The image may add more settings.
     pub(crate) is_config_derived: bool,
     /// The Docker container that the broker last ran in, if a new one gets the same log dirs.
-    last_container: Option<ContainerName>,
+    last_container: Option<ContainerIdentity>,
     /// The systemd unit that runs the container. It is set only once a command has chosen this broker.
     container_unit: Option<ContainerUnit>,
     /// What starts and stops the broker. It is set only once a command has chosen this broker.
     pub(crate) service: Option<BrokerService>,
     /// The directories that the unit mounts for the broker alone (`BindPaths=`).
-    binds: Option<ContainerFiles>,
+    bind_paths: Option<ContainerFiles>,
 }
 
 impl std::fmt::Debug for Launch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         // Overrides and variables may be passwords.
-        let mut fields = f.debug_struct("Launch");
-        fields.field("found_by", &self.found_by).finish_non_exhaustive()
+        f.debug_struct("Launch").field("found_by", &self.found_by).finish_non_exhaustive()
     }
 }
 
@@ -110,7 +109,7 @@ impl Launch {
     }
 
     /// Reads the broker's configuration with `read`, and translates a container's log dirs to this host's paths.
-    pub(super) fn candidate(&self, read: ReadConfig) -> Result<BrokerCandidate, SettingsError> {
+    pub(super) fn read_candidate(&self, read: ReadConfig) -> Result<BrokerCandidate, SettingsError> {
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
         if self.is_in_container() && self.config.exists() && !self.config.is_file() {
             // A pipe would block, and a device would be one of this host.
@@ -119,17 +118,18 @@ impl Launch {
                 source: std::io::Error::other("not a regular file"),
             });
         }
-        let of_krescue = |name: &str| if self.is_in_container() { None } else { own_variable(name) };
+        let krescue_variable = |name: &str| if self.is_in_container() { None } else { own_env_variable(name) };
         let environment = ProviderEnvironment {
-            variable: &|name| self.variables.get(name).cloned().or_else(|| of_krescue(name)),
-            on_host: &|path| self.on_host(path),
+            get_variable: &|name| self.variables.get(name).cloned().or_else(|| krescue_variable(name)),
+            to_host_path: &|path| self.on_host(path),
         };
         let mut broker = read(&self.config, &self.overrides, cwd, &environment)?;
-        if let Some(files) = self.own_files() {
+        if let Some(files) = self.path_mapping() {
             let metadata_dir = broker.metadata_log_dir.iter_mut().map(|dir| &mut dir.value);
             for dir in broker.log_dirs.value.iter_mut().chain(metadata_dir) {
                 *dir = files.on_host(dir);
             }
+            // A container can put links in its volumes, and krescue must not follow them as root.
             self.distrust_links(&broker);
         }
         if self.is_config_derived && broker.node_id.is_none() {
@@ -147,38 +147,39 @@ impl Launch {
     }
 
     fn log_dir_overrides(&self) -> impl Iterator<Item = &(String, String)> {
-        self.overrides.iter().filter(|setting| setting.0.contains("log.dir"))
+        self.overrides.iter().filter(|(key, _)| key.contains("log.dir"))
     }
 
-    fn own_files(&self) -> Option<&ContainerFiles> {
-        self.container.as_ref().or(self.binds.as_ref())
+    /// Returns where the broker's paths are on this host, if a container or bind mounts make them differ.
+    fn path_mapping(&self) -> Option<&ContainerFiles> {
+        self.container_files.as_ref().or(self.bind_paths.as_ref())
     }
 
     /// Checks whether the broker runs in a container, where this host's ports and names do not apply.
     pub(crate) fn is_in_container(&self) -> bool {
-        self.container.is_some()
+        self.container_files.is_some()
     }
 
-    /// Checks whether `number` is in the value of one of the broker's variables.
-    pub(crate) fn has_in_environment(&self, number: &str) -> bool {
+    /// Checks whether a variable contains `number`. This shows whether JMX or a Java agent is set to a listener's port.
+    pub(crate) fn has_number_in_variables(&self, number: &str) -> bool {
         let mut numbers = self.variables.values().flat_map(|text| text.split(|c: char| !c.is_ascii_digit()));
         numbers.any(|candidate| candidate == number)
     }
 
     /// Returns the path by which the broker knows a directory of this host.
     pub(crate) fn as_seen_by_broker(&self, path: &Path) -> PathBuf {
-        self.view().path(path)
+        self.broker_view().broker_path(path)
     }
 
     /// Returns this host's path of a path that the broker names.
     pub(crate) fn on_host(&self, path: &Path) -> PathBuf {
-        self.own_files().map_or_else(|| path.to_owned(), |files| files.on_host(path))
+        self.path_mapping().map_or_else(|| path.to_owned(), |files| files.on_host(path))
     }
 
     /// Returns how the broker sees this host.
-    pub(crate) fn view(&self) -> BrokerView {
+    pub(crate) fn broker_view(&self) -> BrokerView {
         BrokerView {
-            mounts: self.own_files().map_or_default(ContainerFiles::places),
+            mounts: self.path_mapping().map_or_default(ContainerFiles::dir_mappings),
             settings_prefix: self.settings_prefix(),
         }
     }
@@ -186,30 +187,30 @@ impl Launch {
     /// Returns the prefix of the variables from which the container writes its configuration, if it does.
     pub(crate) fn settings_prefix(&self) -> Option<&'static str> {
         // A configuration that is mounted as a single file was written by the operator, not from the variables.
-        let places = self.container.as_ref()?.places();
+        let places = self.container_files.as_ref()?.dir_mappings();
         let is_mounted = places.iter().any(|(_, host)| *host == self.config);
+        // A prefix is in use if one of these common settings has it. `KAFKA_CFG_` is that of Bitnami's image.
         let keys = ["LOG_DIRS", "PROCESS_ROLES", "ZOOKEEPER_CONNECT"];
-        ["KAFKA_CFG_", "KAFKA_"]
-            .into_iter()
-            .find(|prefix| !is_mounted && keys.iter().any(|key| self.variables.contains_key(&format!("{prefix}{key}"))))
+        let is_in_use = |prefix: &&str| keys.iter().any(|key| self.variables.contains_key(&format!("{prefix}{key}")));
+        if is_mounted { None } else { ["KAFKA_CFG_", "KAFKA_"].into_iter().find(is_in_use) }
     }
 
     /// Returns the most recently written of the files that the broker may log to.
-    pub(super) fn server_log(&self) -> Option<&Path> {
-        let written = |path: &PathBuf| {
+    pub(super) fn newest_server_log(&self) -> Option<&Path> {
+        let written_at = |path: &PathBuf| {
             let stat = path.metadata().ok()?;
             if stat.len() > 0 { stat.modified().ok() } else { None }
         };
-        let logs = self.server_logs.iter().rev();
-        let newest = logs.filter_map(|log| Some((written(log)?, log))).max_by_key(|dated_log| dated_log.0);
-        newest.map(|(_, path)| path.as_path())
+        // The order is reversed so that the first log wins a tie.
+        let dated = self.server_logs.iter().rev().filter_map(|log| Some((written_at(log)?, log.as_path())));
+        dated.max_by_key(|(at, _)| *at).map(|(_, log)| log)
     }
 
     /// Adds `dirs` to the jar dirs, and takes the Kafka version from them unless it is known.
-    fn add_jars(&mut self, dirs: impl IntoIterator<Item = PathBuf>, place: impl Fn(&Path) -> String) {
+    fn add_jars(&mut self, dirs: impl IntoIterator<Item = PathBuf>, describe_dir: impl Fn(&Path) -> String) {
         for dir in dirs.into_iter().filter(|dir| dir.is_dir()) {
             if self.jar.is_none() {
-                self.jar = version_of_jar_dir(&dir).map(|jar| (jar, place(&dir)));
+                self.jar = version_of_jar_dir(&dir).map(|jar| (jar, describe_dir(&dir)));
             }
             if !self.jar_dirs.contains(&dir) {
                 self.jar_dirs.push(dir);
@@ -218,21 +219,20 @@ impl Launch {
     }
 
     /// Fills in what only `other`, a launch of the same configuration, knows.
-    fn learn_from(&mut self, other: &Self) {
+    fn fill_in_from(&mut self, other: &Self) {
         self.unit = self.unit.take().or_else(|| other.unit.clone());
         if self.jar.is_none() {
             self.jar.clone_from(&other.jar);
             self.jar_dirs.extend_from_slice(&other.jar_dirs);
         }
-        self.docker = self.docker.take().or_else(|| other.docker.clone());
+        self.docker_container = self.docker_container.take().or_else(|| other.docker_container.clone());
         self.last_container = self.last_container.take().or_else(|| other.last_container.clone());
         self.last_jar = self.last_jar.take().or_else(|| other.last_jar.clone());
-        self.binds = self.binds.take().or_else(|| other.binds.clone());
+        self.bind_paths = self.bind_paths.take().or_else(|| other.bind_paths.clone());
         self.server_logs.extend_from_slice(&other.server_logs);
     }
 }
 
-/// Describes where a jar is, for the source of a Kafka version.
-fn in_dir(dir: &Path) -> String {
+fn jar_location_text(dir: &Path) -> String {
     format!("in {}", dir.display())
 }

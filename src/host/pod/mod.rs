@@ -17,13 +17,13 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use self::spec::{BrokerPod, items, mount_path, text};
+use self::spec::{BrokerPod, items_at, mount_path, text_at};
 use crate::disk::{VolumeSpace, files, tree_usage};
 use crate::engine::RouteStore;
 use crate::observe::server_log::{ContainerExit, last_output_time};
 use crate::plan::{BackupHeadroom, SpaceLimit};
-use crate::settings::input::{provide_input, read_input};
-use crate::settings::{is_writable, own_variable};
+use crate::settings::input::{read_input, set_input_in_memory};
+use crate::settings::{can_create_files_in, own_env_variable};
 use crate::terms::limits::PROPERTIES_FILE;
 use crate::terms::{CommandLine, Timestamp, shell};
 
@@ -33,15 +33,15 @@ const HELD_IMAGE: &str = "HELD-BY-KRESCUE";
 const HELD_FILE: &str = "held";
 
 /// All containers of a pod have this folder.
-const SHARED_DIR: &str = "/dev/shm/krescue";
+const POD_SHARED_DIR: &str = "/dev/shm/krescue";
 
 /// The variables by which the plugin passes on its options for `kubectl`.
 const CLUSTER_OPTIONS: [(&str, &str); 3] =
     [("--context", "KRESCUE_POD_CONTEXT"), ("--kubeconfig", "KRESCUE_POD_KUBECONFIG"), ("--as", "KRESCUE_POD_AS")];
 
 const SHARED_MEMORY: &str = "/dev/shm";
-/// One part in this many of a pod's limit stays free, for the containers' output and for krescue's own memory.
-const MARGIN_PARTS: u64 = 10;
+/// A pod's limit divided by this stays free, for the containers' output and for krescue's own memory.
+const MARGIN_DIVISOR: u64 = 10;
 
 /// A `--command-config` file of the workstation. Messages and printed commands use its name there.
 #[derive(Debug, PartialEq, Eq)]
@@ -53,6 +53,7 @@ struct ClientConfigCopy {
 /// What the plugin has set up.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Pod {
+    /// The directory with the plugin's copies.
     pub(super) dir: PathBuf,
     /// The names of the broker's container, and of krescue's.
     container: String,
@@ -64,15 +65,15 @@ pub(crate) struct Pod {
 
 impl Pod {
     /// Returns `None` unless the plugin has started this process.
-    pub(crate) fn of_session() -> Option<&'static Self> {
+    pub(crate) fn current() -> Option<&'static Self> {
         static POD: LazyLock<Option<Pod>> = LazyLock::new(|| {
-            let variable = |name| own_variable(name).filter(|text| !text.is_empty());
-            let option = |(option, name): (&str, _)| Some([option.to_owned(), variable(name)?]);
-            let client_config = variable("KRESCUE_POD_CONFIG_NAME").zip(variable("KRESCUE_POD_CONFIG_COPY"));
+            let non_empty = |name| own_env_variable(name).filter(|text| !text.is_empty());
+            let option = |(option, name): (&str, _)| Some([option.to_owned(), non_empty(name)?]);
+            let client_config = non_empty("KRESCUE_POD_CONFIG_NAME").zip(non_empty("KRESCUE_POD_CONFIG_COPY"));
             Some(Pod {
-                dir: variable("KRESCUE_POD_DIR")?.into(),
-                container: variable("KRESCUE_POD_CONTAINER")?,
-                own_container: variable("KRESCUE_POD_SELF")?,
+                dir: non_empty("KRESCUE_POD_DIR")?.into(),
+                container: non_empty("KRESCUE_POD_CONTAINER")?,
+                own_container: non_empty("KRESCUE_POD_SELF")?,
                 cluster_options: CLUSTER_OPTIONS.into_iter().filter_map(option).flatten().collect(),
                 client_config: client_config.map(|(name, copy)| ClientConfigCopy { name, copy: copy.into() }),
             })
@@ -81,26 +82,26 @@ impl Pod {
     }
 
     /// Parses the plugin's current copy of the pod's JSON, and passes it to `ask`.
-    pub(crate) fn read<T>(&self, ask: impl FnOnce(&BrokerPod<'_>) -> Option<T>) -> Option<T> {
-        let json = spec::read(&mut File::open(self.dir.join("pod.json")).ok()?, "the pod").ok()?;
-        ask(&BrokerPod::of(&json, Some(&self.container)).ok()?)
+    pub(crate) fn with_spec<T>(&self, ask: impl FnOnce(&BrokerPod<'_>) -> Option<T>) -> Option<T> {
+        let json = spec::read_pod_json(&mut File::open(self.dir.join("pod.json")).ok()?, "the pod").ok()?;
+        ask(&BrokerPod::from_json(&json, Some(&self.container)).ok()?)
     }
 
     /// Prepares this process for the pod. Printed commands begin with `kubectl krescue POD --`, so that they work on
     /// the operator's workstation. The name in `--command-config` leads to the plugin's copy of that file, and the copy
     /// of the server log gets the time of its last line as its mtime.
-    pub(crate) fn enter(&self) {
+    pub(crate) fn prepare_process(&self) {
         CommandLine::set_program(shell::join(self.plugin_command("--")));
         if let Some(ClientConfigCopy { name, copy }) = &self.client_config {
             match read_input(copy, PROPERTIES_FILE.len()) {
-                Ok(bytes) => provide_input(Path::new(name), bytes),
+                Ok(bytes) => set_input_in_memory(Path::new(name), bytes),
                 Err(error) => tracing::debug!(target: "process", %error, "Cannot read the copy of --command-config."),
             }
         }
         let log = self.server_log();
         let written = last_output_time(&log).and_then(|time| jiff::Timestamp::from_millisecond(time.0).ok());
         if let Some(time) = written.and_then(|time| time.try_into().ok())
-            && let Err(error) = files::edit(&log).and_then(|file| file.set_modified(time))
+            && let Err(error) = files::open_read_write(&log).and_then(|file| file.set_modified(time))
         {
             tracing::debug!(target: "process", %error, "Cannot set the time of the log's copy.");
         }
@@ -112,17 +113,17 @@ impl Pod {
 
     /// Returns the options of `kubectl` that select the pod's namespace, the cluster and the user.
     pub(crate) fn kubectl_options(&self) -> Vec<String> {
-        let namespace = self.read(|pod| pod.namespace.map(str::to_owned));
+        let namespace = self.with_spec(|pod| pod.namespace.map(str::to_owned));
         let namespace = namespace.into_iter().flat_map(|name| ["-n".to_owned(), name]);
         namespace.chain(self.cluster_options.iter().cloned()).collect()
     }
 
-    /// Returns the call of the plugin for this broker, with `last` at its end.
-    pub(crate) fn plugin_command(&self, last: &str) -> Vec<String> {
-        let selection = self.read(|pod| {
-            let has_others = items(pod.json, "/spec/containers").len() > 1;
+    /// Returns the call of the plugin for this broker, with `final_option` at its end.
+    pub(crate) fn plugin_command(&self, final_option: &str) -> Vec<String> {
+        let selection = self.with_spec(|pod| {
+            let has_other_containers = items_at(pod.json, "/spec/containers").len() > 1;
             let mut words = vec![pod.name.to_owned()];
-            if has_others {
+            if has_other_containers {
                 words.extend(["-c", &self.container].map(str::to_owned));
             }
             Some(words)
@@ -131,17 +132,18 @@ impl Pod {
         let selection = selection.unwrap_or_else(|| vec!["POD".to_owned()]);
         // Only `--hold` gets `--command-config`, for the dashboard that it opens. A command after `--` adds its own.
         let login = match &self.client_config {
-            Some(config) if last == "--hold" => vec!["--command-config".to_owned(), config.name.clone()],
+            Some(config) if final_option == "--hold" => vec!["--command-config".to_owned(), config.name.clone()],
             _ => Vec::new(),
         };
-        [program, selection, self.kubectl_options(), login, vec![last.to_owned()]].concat()
+        [program, selection, self.kubectl_options(), login, vec![final_option.to_owned()]].concat()
     }
 
     /// Checks whether the kubelet is known to be unable to start the broker.
     pub(crate) fn is_held(&self) -> bool {
-        let is_down =
-            |pod: &BrokerPod<'_>| Some(pod.image == HELD_IMAGE && pod.status()?.pointer("/state/running").is_none());
-        self.dir.join(HELD_FILE).exists() && self.read(is_down) == Some(true)
+        let is_down = |pod: &BrokerPod<'_>| {
+            Some(pod.image == HELD_IMAGE && pod.container_status()?.pointer("/state/running").is_none())
+        };
+        self.dir.join(HELD_FILE).exists() && self.with_spec(is_down) == Some(true)
     }
 
     pub(crate) fn set_held(&self, is_held: bool) -> io::Result<()> {
@@ -155,80 +157,80 @@ impl Pod {
 
     /// Returns the time after which the kubelet kills a broker that is shutting down.
     pub(crate) fn grace_seconds(&self) -> Option<u64> {
-        self.read(|pod| pod.json.pointer("/spec/terminationGracePeriodSeconds")?.as_u64())
+        self.with_spec(|pod| pod.json.pointer("/spec/terminationGracePeriodSeconds")?.as_u64())
     }
 
     /// Returns the user and the groups that the pod sets for the broker, with the primary group first.
-    pub(super) fn run_as(&self) -> Option<(u32, Vec<u32>)> {
-        self.read(|pod| {
+    pub(super) fn user_and_groups(&self) -> Option<(u32, Vec<u32>)> {
+        self.with_spec(|pod| {
             let id = |value: &Value| u32::try_from(value.as_u64()?).ok();
             let setting = |name: &str| {
-                let of_pod = pod.json.pointer(&format!("/spec/securityContext/{name}"));
-                id(pod.container.pointer(&format!("/securityContext/{name}")).or(of_pod)?)
+                let pod_wide = pod.json.pointer(&format!("/spec/securityContext/{name}"));
+                id(pod.container.pointer(&format!("/securityContext/{name}")).or(pod_wide)?)
             };
             let mut gids = vec![setting("runAsGroup").unwrap_or(0)];
             gids.extend(setting("fsGroup"));
-            gids.extend(items(pod.json, "/spec/securityContext/supplementalGroups").iter().filter_map(id));
+            gids.extend(items_at(pod.json, "/spec/securityContext/supplementalGroups").iter().filter_map(id));
             Some((setting("runAsUser")?, gids))
         })
     }
 
-    /// Returns how the broker's container last ended.
     pub(super) fn last_exit(&self) -> Option<ContainerExit> {
-        self.read(|pod| {
-            let status = pod.status()?;
+        self.with_spec(|pod| {
+            let status = pod.container_status()?;
             let ended = status.pointer("/state/terminated").or(status.pointer("/lastState/terminated"))?;
-            let time = |field| Some(Timestamp(text(ended, field)?.parse::<jiff::Timestamp>().ok()?.as_millisecond()));
+            let time =
+                |field| Some(Timestamp(text_at(ended, field)?.parse::<jiff::Timestamp>().ok()?.as_millisecond()));
             let status = Some(ended.get("exitCode")?.as_i64()?);
-            Some(ContainerExit { started_at: time("/startedAt"), at: time("/finishedAt")?, status })
+            Some(ContainerExit { started_at: time("/startedAt"), ended_at: time("/finishedAt")?, status })
         })
     }
 
     fn own_container<'a>(&self, pod: &BrokerPod<'a>) -> Option<&'a Value> {
-        items(pod.json, "/spec/ephemeralContainers")
+        items_at(pod.json, "/spec/ephemeralContainers")
             .iter()
-            .find(|container| text(container, "/name") == Some(&self.own_container))
+            .find(|container| text_at(container, "/name") == Some(&self.own_container))
     }
 
     /// Returns the volume mounts of krescue's container.
     pub(crate) fn own_mounts<'a>(&self, pod: &BrokerPod<'a>) -> &'a [Value] {
-        self.own_container(pod).map_or(&[], |container| items(container, "/volumeMounts"))
+        self.own_container(pod).map_or(&[], |container| items_at(container, "/volumeMounts"))
     }
 
     /// Returns each mount point of the broker with its place in krescue's container, which can mount only whole volumes.
     pub(super) fn mounts(&self, pod: &BrokerPod<'_>) -> Vec<(PathBuf, PathBuf)> {
-        let here = |theirs: &Value| {
-            let same_volume = self.own_mounts(pod).iter().filter(|mount| mount.get("name") == theirs.get("name"));
-            let ours = same_volume.map(mount_path).min_by_key(|path| *path != mount_path(theirs))?;
-            let below = match text(theirs, "/subPathExpr") {
-                Some(template) => pod.expand(template)?,
-                None => text(theirs, "/subPath").unwrap_or_default().to_owned(),
+        let local_mount = |broker_mount: &Value| {
+            let same_volume = self.own_mounts(pod).iter().filter(|mount| mount.get("name") == broker_mount.get("name"));
+            let own_point = same_volume.map(mount_path).min_by_key(|path| *path != mount_path(broker_mount))?;
+            let sub_path = match text_at(broker_mount, "/subPathExpr") {
+                Some(template) => pod.expand_variables(template)?,
+                None => text_at(broker_mount, "/subPath").unwrap_or_default().to_owned(),
             };
-            Some((mount_path(theirs).to_owned(), ours.join(below).components().collect()))
+            Some((mount_path(broker_mount).to_owned(), own_point.join(sub_path).components().collect()))
         };
-        items(pod.container, "/volumeMounts").iter().filter_map(here).collect()
+        items_at(pod.container, "/volumeMounts").iter().filter_map(local_mount).collect()
     }
 
     /// Returns a state dir that ends with the pod at the latest.
     pub(crate) fn temporary_state_dir(&self) -> PathBuf {
         // If krescue's container shares the broker's processes (`targetContainerName`), it ends when the broker does.
         // Its state then goes to the pod's shared memory, which outlasts it and is large enough without backups.
-        let has_target = self.read(|pod| self.own_container(pod)?.get("targetContainerName").map(drop)).is_some();
-        let shared = PathBuf::from(SHARED_DIR);
-        if has_target && is_writable(&shared) { shared } else { self.dir.join("state") }
+        let has_target = self.with_spec(|pod| self.own_container(pod)?.get("targetContainerName").map(drop)).is_some();
+        let shared = PathBuf::from(POD_SHARED_DIR);
+        if has_target && can_create_files_in(&shared) { shared } else { self.dir.join("state") }
     }
 
     /// Returns the folder that stores the pending steps of a *route*, the list of steps back to a serving broker. The
     /// dashboard after a hold or a release runs in another container, which cannot see a `state_dir` in this one.
     pub(crate) fn route_dir<'a>(&self, state_dir: &'a Path) -> &'a Path {
-        let shared = Path::new(SHARED_DIR);
-        let is_private = state_dir.starts_with(&self.dir) && is_writable(shared);
-        if is_private || RouteStore::is_in(shared) { shared } else { state_dir }
+        let shared = Path::new(POD_SHARED_DIR);
+        let is_private = state_dir.starts_with(&self.dir) && can_create_files_in(shared);
+        if is_private || RouteStore::exists_in(shared) { shared } else { state_dir }
     }
 
     /// Asks the plugin to leave this dashboard open once the broker runs. A new dashboard would not know what the
     /// operator has confirmed.
-    pub(crate) fn keep_dashboard(&self) -> io::Result<()> {
+    pub(crate) fn keep_dashboard_open(&self) -> io::Result<()> {
         files::write(&self.dir.join(format!("stay.{}", std::process::id())), "")
     }
 
@@ -236,29 +238,33 @@ impl Pod {
     pub(crate) fn lasting_state_dir(&self, log_dirs: &[PathBuf]) -> Option<PathBuf> {
         /// With less free space, the journal of a job could fill the volume.
         const MIN_FREE_BYTES: u64 = 32 << 20;
-        let has_place = |root: &&Path| {
+        let is_suitable = |root: &&Path| {
             log_dirs.iter().any(|dir| dir.starts_with(root))
                 && !log_dirs.iter().any(|dir| root.starts_with(dir))
                 && VolumeSpace::of(root).is_ok_and(|space| space.free_user >= MIN_FREE_BYTES)
         };
-        self.read(|pod| {
-            let roots = self.own_mounts(pod).iter().map(mount_path).filter(has_place);
-            roots.map(|root| root.join("krescue")).filter(|dir| is_writable(dir)).min_by_key(|dir| !dir.exists())
+        self.with_spec(|pod| {
+            let roots = self.own_mounts(pod).iter().map(mount_path).filter(is_suitable);
+            roots
+                .map(|root| root.join("krescue"))
+                .filter(|dir| can_create_files_in(dir))
+                .min_by_key(|dir| !dir.exists())
         })
     }
 
-    /// Returns what each limit leaves for files in `dir`. `state_dir` may count against the same limits. Both are real paths.
+    /// Returns what each limit leaves for files in `dir`. `state_dir` may count against the same limits. Neither path
+    /// may contain a symbolic link.
     pub(crate) fn headroom(&self, dir: &Path, state_dir: Option<&Path>) -> Vec<BackupHeadroom> {
-        let read = self.read(|pod| {
+        let measured = self.with_spec(|pod| {
             // Without krescue's container, it is unknown which volume holds `dir`.
-            let mounts = items(self.own_container(pod)?, "/volumeMounts");
+            let mounts = items_at(self.own_container(pod)?, "/volumeMounts");
             let storage = PodStorage { pod, mounts };
             let own_dirs: Vec<&Path> =
                 [dir, &self.dir, Path::new(SHARED_MEMORY)].into_iter().chain(state_dir).collect();
-            let of_pod = storage.limit_of(dir).and_then(|limit| storage.pod_headroom(limit, &own_dirs));
-            Some(storage.empty_dir_headroom(dir).into_iter().chain(of_pod).collect())
+            let pod_wide = storage.limit_for_dir(dir).and_then(|limit| storage.pod_headroom(limit, &own_dirs));
+            Some(storage.empty_dir_headroom(dir).into_iter().chain(pod_wide).collect())
         });
-        read.unwrap_or_else(|| {
+        measured.unwrap_or_else(|| {
             [SpaceLimit::EphemeralStorage, SpaceLimit::EmptyDir, SpaceLimit::Memory].map(BackupHeadroom::unknown).into()
         })
     }
@@ -276,7 +282,7 @@ impl PodStorage<'_> {
     }
 
     /// Returns the limit of the pod that files in `dir` count against. Files on a persistent volume count against none.
-    fn limit_of(&self, dir: &Path) -> Option<SpaceLimit> {
+    fn limit_for_dir(&self, dir: &Path) -> Option<SpaceLimit> {
         match self.mount_of(dir) {
             Some(mount) => limit_of_volume(self.pod.volume_of(mount)?),
             None if dir.starts_with(SHARED_MEMORY) => Some(SpaceLimit::Memory),
@@ -286,10 +292,10 @@ impl PodStorage<'_> {
 
     fn empty_dir_headroom(&self, dir: &Path) -> Option<BackupHeadroom> {
         let mount = self.mount_of(dir)?;
-        match quantity(self.pod.volume_of(mount)?.pointer("/emptyDir/sizeLimit")?) {
+        match parse_quantity(self.pod.volume_of(mount)?.pointer("/emptyDir/sizeLimit")?) {
             // The kubelet takes 0 for no limit.
             Some(0) => None,
-            Some(bytes) => Some(left_by(SpaceLimit::EmptyDir, bytes, &[mount_path(mount)].into())),
+            Some(bytes) => Some(remaining_headroom(SpaceLimit::EmptyDir, bytes, &[mount_path(mount)].into())),
             None => Some(BackupHeadroom::unknown(SpaceLimit::EmptyDir)),
         }
     }
@@ -297,31 +303,31 @@ impl PodStorage<'_> {
     /// Returns what is left of a pod-wide `limit` after a safety margin and the files that krescue can see. Returns
     /// `None` if the pod has no such limit.
     fn pod_headroom(&self, limit: SpaceLimit, own_dirs: &[&Path]) -> Option<BackupHeadroom> {
-        let parts = self.parts_of(limit);
+        let parts = self.limit_parts(limit);
         if parts.is_empty() {
             return None;
         }
-        let Some(bytes) = parts.into_iter().try_fold(0_u64, |sum, part| sum.checked_add(quantity(part)?)) else {
+        let Some(bytes) = parts.into_iter().try_fold(0_u64, |sum, part| sum.checked_add(parse_quantity(part)?)) else {
             return Some(BackupHeadroom::unknown(limit));
         };
         let dirs = self.mounts.iter().map(mount_path).chain(own_dirs.iter().copied());
-        let counted = dirs.filter(|dir| self.limit_of(dir) == Some(limit)).collect();
-        let mut headroom = left_by(limit, bytes - bytes / MARGIN_PARTS, &counted);
+        let counted = dirs.filter(|dir| self.limit_for_dir(dir) == Some(limit)).collect();
+        let mut headroom = remaining_headroom(limit, bytes - bytes / MARGIN_DIVISOR, &counted);
         headroom.is_measured &= !self.has_hidden_usage(limit);
         Some(headroom)
     }
 
     /// Returns the quantities that add up to a limit of the pod.
-    fn parts_of(&self, limit: SpaceLimit) -> Vec<&Value> {
+    fn limit_parts(&self, limit: SpaceLimit) -> Vec<&Value> {
         let json = self.pod.json;
         let resource = if limit == SpaceLimit::Memory { "memory" } else { "ephemeral-storage" };
         let pointer = format!("/resources/limits/{resource}");
-        if let Some(of_pod) = json.pointer(&format!("/spec{pointer}")) {
-            return vec![of_pod];
+        if let Some(pod_wide) = json.pointer(&format!("/spec{pointer}")) {
+            return vec![pod_wide];
         }
-        let is_sidecar = |container: &&Value| text(container, "/restartPolicy") == Some("Always");
-        let init_containers = items(json, "/spec/initContainers").iter();
-        let containers = items(json, "/spec/containers").iter().chain(init_containers.clone().filter(is_sidecar));
+        let is_sidecar = |container: &&Value| text_at(container, "/restartPolicy") == Some("Always");
+        let init_containers = items_at(json, "/spec/initContainers").iter();
+        let containers = items_at(json, "/spec/containers").iter().chain(init_containers.clone().filter(is_sidecar));
         let parts: Vec<_> = containers.map(|container| container.pointer(&pointer)).collect();
         if limit == SpaceLimit::Memory && parts.contains(&None) {
             // One container without a memory limit leaves the pod without one.
@@ -329,8 +335,8 @@ impl PodStorage<'_> {
         }
         if parts.iter().all(Option::is_none) {
             // The limit of an init container holds for the pod even after that container has ended.
-            let of_init = init_containers.filter_map(|container| container.pointer(&pointer));
-            return Vec::from_iter(of_init.max_by_key(|part| quantity(part)));
+            let init_limits = init_containers.filter_map(|container| container.pointer(&pointer));
+            return Vec::from_iter(init_limits.max_by_key(|part| parse_quantity(part)));
         }
         parts.into_iter().flatten().collect()
     }
@@ -339,25 +345,25 @@ impl PodStorage<'_> {
     fn has_hidden_usage(&self, limit: SpaceLimit) -> bool {
         let json = self.pod.json;
         let mut statuses =
-            items(json, "/status/containerStatuses").iter().chain(items(json, "/status/initContainerStatuses"));
+            items_at(json, "/status/containerStatuses").iter().chain(items_at(json, "/status/initContainerStatuses"));
         let is_mounted = |volume: &Value| self.mounts.iter().any(|mount| mount.get("name") == volume.get("name"));
         let is_hidden = |volume: &Value| limit_of_volume(volume) == Some(limit) && !is_mounted(volume);
         statuses.any(|status| status.pointer("/state/running").is_some())
-            || items(json, "/spec/volumes").iter().any(is_hidden)
+            || items_at(json, "/spec/volumes").iter().any(is_hidden)
     }
 }
 
 fn limit_of_volume(volume: &Value) -> Option<SpaceLimit> {
-    let is_in_memory = text(volume.get("emptyDir")?, "/medium") == Some("Memory");
+    let is_in_memory = text_at(volume.get("emptyDir")?, "/medium") == Some("Memory");
     Some(if is_in_memory { SpaceLimit::Memory } else { SpaceLimit::EphemeralStorage })
 }
 
-/// Returns what the files in `dirs` leave of a limit of `bytes`.
-fn left_by(limit: SpaceLimit, bytes: u64, dirs: &BTreeSet<&Path>) -> BackupHeadroom {
+/// Returns what the files in `dirs` leave of a limit of `bytes`. A dir inside another one is counted only once.
+fn remaining_headroom(limit: SpaceLimit, bytes: u64, dirs: &BTreeSet<&Path>) -> BackupHeadroom {
     let mut headroom = BackupHeadroom { limit, bytes, is_measured: true };
     for dir in dirs {
-        let is_counted = dir.ancestors().skip(1).any(|parent| dirs.contains(parent));
-        if is_counted || matches!(dir.try_exists(), Ok(false)) {
+        let is_in_other_dir = dir.ancestors().skip(1).any(|parent| dirs.contains(parent));
+        if is_in_other_dir || matches!(dir.try_exists(), Ok(false)) {
             continue;
         }
         let usage = tree_usage(dir);
@@ -367,8 +373,8 @@ fn left_by(limit: SpaceLimit, bytes: u64, dirs: &BTreeSet<&Path>) -> BackupHeadr
     headroom
 }
 
-/// Parses a quantity as the API server returns it: a whole number with a suffix, such as `8Mi`, `2G`, `12e6` or `1500m`.
-fn quantity(value: &Value) -> Option<u64> {
+/// Parses a quantity of the API server: a whole number with a suffix, such as `8Mi`, `2G`, `12e6` or `1500m`.
+fn parse_quantity(value: &Value) -> Option<u64> {
     let text = value.as_str()?;
     let (digits, suffix) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let number: u64 = digits.parse().ok()?;

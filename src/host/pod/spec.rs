@@ -15,13 +15,12 @@ use crate::context::{ErrorCode, OpError};
 use crate::terms::limits;
 
 /// The longest name of a pod that is also a valid host name.
-const MAX_NAME: usize = 63;
-const HINT: &str = "Save the broker's pod first: kubectl get pod NAME -o json > pod.json";
+const MAX_POD_NAME_LEN: usize = 63;
+const SAVE_POD_HINT: &str = "Save the broker's pod first: kubectl get pod NAME -o json > pod.json";
 
 /// The label that Confluent for Kubernetes gives its pods. Its value is the kind of the custom resource.
-pub(crate) const CONFLUENT_TYPE: &str = "platform.confluent.io/type";
-/// The label by which Strimzi names the cluster of a pod.
-pub(crate) const STRIMZI_CLUSTER: &str = "strimzi.io/cluster";
+pub(crate) const CONFLUENT_TYPE_LABEL: &str = "platform.confluent.io/type";
+pub(crate) const STRIMZI_CLUSTER_LABEL: &str = "strimzi.io/cluster";
 
 /// The start scripts and init processes of the images. They take the settings from the variables.
 const START_SCRIPTS: [&str; 8] = [
@@ -37,7 +36,7 @@ const START_SCRIPTS: [&str; 8] = [
 /// The words that run the rest of a statement, or set the variables in it.
 const WRAPPERS: [&str; 6] = ["sh", "bash", "env", "exec", "export", "tini"];
 
-/// How to keep an operator from replacing a pod.
+/// How to keep a Kubernetes operator from replacing a pod: by setting `annotation` on the `resource` called `name`.
 pub(crate) struct OperatorPause<'a> {
     pub(crate) resource: String,
     pub(crate) name: &'a str,
@@ -46,57 +45,53 @@ pub(crate) struct OperatorPause<'a> {
     pub(crate) condition: Option<&'static str>,
 }
 
-fn invalid(message: String) -> OpError {
-    OpError::usage(message).code(ErrorCode::FileInvalid)
+fn invalid_pod(message: String) -> OpError {
+    OpError::usage(message).code(ErrorCode::FileInvalid).hint(SAVE_POD_HINT)
 }
 
 /// Reads one pod. A list with exactly one item counts as that item.
-pub(crate) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError> {
+pub(crate) fn read_pod_json(input: &mut dyn Read, source: &str) -> Result<Value, OpError> {
     let mut bytes = Vec::new();
     input.take(limits::POD.bytes() + 1).read_to_end(&mut bytes).map_err(|error| {
         OpError::failed(format!("cannot read {source}")).code(ErrorCode::FileUnreadable).because(&error)
     })?;
     if bytes.len() > limits::POD.len() {
-        let message = format!("{source} is larger than the limit of {}", limits::POD);
-        return Err(invalid(message).hint(HINT));
+        return Err(invalid_pod(format!("{source} is larger than the limit of {}", limits::POD)));
     }
     let plain = crate::format::text::decode(&bytes, limits::POD.len())
-        .map_err(|error| invalid(format!("cannot read {source}")).because(&error).hint(HINT))?;
+        .map_err(|error| invalid_pod(format!("cannot read {source}")).because(&error))?;
     // kubectl prints its warnings before the JSON.
-    let parts = crate::format::text::parts(&plain);
+    let parts = crate::format::text::split_into_parts(&plain);
     let objects: Vec<&str> = parts.iter().filter_map(|part| part.object.as_deref()).collect();
     let parsed = serde_json::from_str(&plain).or_else(|error| match objects.as_slice() {
         [only] if !plain.trim_start().starts_with('{') => serde_json::from_str(only).map_err(|_| error),
         _ => Err(error),
     });
-    let json: Value = parsed.map_err(|error| invalid(format!("{source} is not JSON")).because(&error).hint(HINT))?;
+    let json: Value = parsed.map_err(|error| invalid_pod(format!("{source} is not JSON")).because(&error))?;
     let pod = match json.get("items").and_then(Value::as_array).map(Vec::as_slice) {
         None => json,
         Some([only]) => only.clone(),
-        Some(items) => {
-            let message = format!("{source} lists {} objects instead of one pod", items.len());
-            return Err(invalid(message).hint(HINT));
-        }
+        Some(items) => return Err(invalid_pod(format!("{source} lists {} objects instead of one pod", items.len()))),
     };
-    match text(&pod, "/kind") {
+    match text_at(&pod, "/kind") {
         Some("Pod") => Ok(pod),
-        Some(kind) => Err(invalid(format!("{source} is a {kind}, not a Pod")).hint(HINT)),
-        None => Err(invalid(format!("{source} is not a Kubernetes object")).hint(HINT)),
+        Some(kind) => Err(invalid_pod(format!("{source} is a {kind}, not a Pod"))),
+        None => Err(invalid_pod(format!("{source} is not a Kubernetes object"))),
     }
 }
 
-pub(crate) fn text<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
+pub(crate) fn text_at<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
     json.pointer(pointer)?.as_str()
 }
 
 /// Returns the array at a JSON pointer. A missing array is empty.
-pub(crate) fn items<'a>(json: &'a Value, pointer: &str) -> &'a [Value] {
+pub(crate) fn items_at<'a>(json: &'a Value, pointer: &str) -> &'a [Value] {
     let array = json.pointer(pointer).and_then(Value::as_array);
     array.map_or_default(Vec::as_slice)
 }
 
 pub(crate) fn mount_path(mount: &Value) -> &Path {
-    Path::new(text(mount, "/mountPath").unwrap_or_default())
+    Path::new(text_at(mount, "/mountPath").unwrap_or_default())
 }
 
 /// Checks whether a volume keeps its files when the pod is deleted.
@@ -116,24 +111,25 @@ pub(crate) struct BrokerPod<'a> {
 }
 
 impl<'a> BrokerPod<'a> {
-    pub(crate) fn of(json: &'a Value, container: Option<&str>) -> Result<Self, OpError> {
-        let name = text(json, "/metadata/name").filter(|name| is_object_name(name));
-        let name = name.ok_or_else(|| invalid("the pod has no valid name".to_owned()).hint(HINT))?;
+    /// Takes the `container` with this name as the broker's, or else finds the one that runs Kafka.
+    pub(crate) fn from_json(json: &'a Value, container: Option<&str>) -> Result<Self, OpError> {
+        let name = text_at(json, "/metadata/name").filter(|name| is_object_name(name));
+        let name = name.ok_or_else(|| invalid_pod("the pod has no valid name".to_owned()))?;
         let container = broker_container(json, container)?;
         let mut pod = Self {
             json,
             container,
             name,
-            namespace: text(json, "/metadata/namespace"),
-            image: text(container, "/image").unwrap_or_default(),
+            namespace: text_at(json, "/metadata/namespace"),
+            image: text_at(container, "/image").unwrap_or_default(),
             environment: BTreeMap::new(),
         };
-        for variable in items(container, "/env") {
-            let value = match text(variable, "/valueFrom/fieldRef/fieldPath") {
+        for variable in items_at(container, "/env") {
+            let value = match text_at(variable, "/valueFrom/fieldRef/fieldPath") {
                 Some(field) => pod.field(field).map(str::to_owned),
-                None => text(variable, "/value").and_then(|value| pod.expand(value)),
+                None => text_at(variable, "/value").and_then(|value| pod.expand_variables(value)),
             };
-            pod.environment.extend(text(variable, "/name").zip(value));
+            pod.environment.extend(text_at(variable, "/name").zip(value));
         }
         Ok(pod)
     }
@@ -171,12 +167,11 @@ impl<'a> BrokerPod<'a> {
 
     /// Checks whether the pod sets a variable, even to a value that it does not show.
     fn sets_variable(&self, name: &str) -> bool {
-        let mut variables = items(self.container, "/env").iter();
-        variables.any(|variable| text(variable, "/name") == Some(name))
+        items_at(self.container, "/env").iter().any(|variable| text_at(variable, "/name") == Some(name))
     }
 
-    /// Replaces each `$(NAME)` as Kubernetes does. Returns `None` if a value is unknown, or the result is too long for a path.
-    pub(crate) fn expand(&self, template: &str) -> Option<String> {
+    /// Replaces each `$(NAME)` as Kubernetes does. Returns `None` if a value is unknown or the result is too long.
+    pub(crate) fn expand_variables(&self, template: &str) -> Option<String> {
         const MAX_LEN: usize = 64 << 10;
         let mut expanded = String::new();
         let mut rest = template;
@@ -193,15 +188,15 @@ impl<'a> BrokerPod<'a> {
 
     /// Returns the kind and the name of the object that recreates the pod.
     pub(crate) fn owner(&self) -> Option<(&'a str, &'a str)> {
-        let owners = items(self.json, "/metadata/ownerReferences");
+        let owners = items_at(self.json, "/metadata/ownerReferences");
         let is_controller = |owner: &&Value| owner.get("controller") == Some(&Value::Bool(true));
         let owner = owners.iter().find(is_controller).or(owners.first())?;
-        text(owner, "/kind").zip(text(owner, "/name"))
+        text_at(owner, "/kind").zip(text_at(owner, "/name"))
     }
 
     /// Returns how to pause the pod's operator, if krescue knows it.
     pub(crate) fn operator_pause(&self) -> Option<OperatorPause<'a>> {
-        match (self.owner()?, self.label(STRIMZI_CLUSTER), self.label(CONFLUENT_TYPE)) {
+        match (self.owner()?, self.label(STRIMZI_CLUSTER_LABEL), self.label(CONFLUENT_TYPE_LABEL)) {
             (("StrimziPodSet" | "StatefulSet", _), Some(name), _) => Some(OperatorPause {
                 resource: "kafkas.kafka.strimzi.io".to_owned(),
                 name,
@@ -218,27 +213,29 @@ impl<'a> BrokerPod<'a> {
         }
     }
 
-    /// Returns what the kubelet reports about the broker's container.
-    pub(crate) fn status(&self) -> Option<&'a Value> {
-        items(self.json, "/status/containerStatuses")
+    pub(crate) fn container_status(&self) -> Option<&'a Value> {
+        items_at(self.json, "/status/containerStatuses")
             .iter()
             .find(|status| status.get("name") == self.container.get("name"))
     }
 
     pub(crate) fn volume_of(&self, mount: &Value) -> Option<&'a Value> {
-        items(self.json, "/spec/volumes").iter().find(|volume| volume.get("name") == mount.get("name"))
+        items_at(self.json, "/spec/volumes").iter().find(|volume| volume.get("name") == mount.get("name"))
     }
 
     /// Returns the container's command and arguments. Without any, the image's own command runs.
     pub(crate) fn command(&self) -> Vec<String> {
-        let parts = items(self.container, "/command").iter().chain(items(self.container, "/args"));
-        parts.filter_map(Value::as_str).map(|part| self.expand(part).unwrap_or_else(|| part.to_owned())).collect()
+        let parts = items_at(self.container, "/command").iter().chain(items_at(self.container, "/args"));
+        parts
+            .filter_map(Value::as_str)
+            .map(|part| self.expand_variables(part).unwrap_or_else(|| part.to_owned()))
+            .collect()
     }
 
     /// Returns the name of the rescue pod. A long name is shortened at its start, because its end has the node id.
-    pub(crate) fn rescue_name(&self) -> String {
+    pub(crate) fn rescue_pod_name(&self) -> String {
         const PREFIX: &str = "krescue-";
-        let start = (self.name.len() + PREFIX.len()).saturating_sub(MAX_NAME);
+        let start = (self.name.len() + PREFIX.len()).saturating_sub(MAX_POD_NAME_LEN);
         let end = self.name.get(start..).unwrap_or_default();
         format!("{PREFIX}{}", end.replace('.', "-"))
     }
@@ -251,14 +248,17 @@ fn is_object_name(name: &str) -> bool {
 
 /// Returns the container that is named, or else the only one that can be the broker.
 fn broker_container<'a>(pod: &'a Value, named: Option<&str>) -> Result<&'a Value, OpError> {
-    let containers = items(pod, "/spec/containers");
-    let name = |container: &'a Value| text(container, "/name").unwrap_or_default();
+    let containers = items_at(pod, "/spec/containers");
+    let name = |container: &'a Value| text_at(container, "/name").unwrap_or_default();
     let by_name = |wanted: &str| containers.iter().find(|container| name(container) == wanted);
     let runs_kafka = |container: &&Value| {
-        let image = text(container, "/image").unwrap_or_default();
+        let image = text_at(container, "/image").unwrap_or_default();
         (image.contains("kafka") || image.contains("cp-server")) && !image.contains("exporter")
     };
     let likely: Vec<&Value> = containers.iter().filter(runs_kafka).collect();
+    if containers.is_empty() {
+        return Err(invalid_pod("the pod has no containers".to_owned()));
+    }
     let found = match (named, containers, likely.as_slice()) {
         (Some(named), ..) => by_name(named),
         (None, [only], _) => Some(only),
@@ -268,7 +268,6 @@ fn broker_container<'a>(pod: &'a Value, named: Option<&str>) -> Result<&'a Value
     found.ok_or_else(|| {
         let choices: Vec<&str> = containers.iter().map(name).collect();
         let message = match named {
-            _ if choices.is_empty() => return invalid("the pod has no containers".to_owned()).hint(HINT),
             Some(named) => format!("the pod has no container named {named}"),
             None => "cannot tell which container runs the broker".to_owned(),
         };
@@ -289,9 +288,9 @@ pub(crate) enum PodValue {
     Unset,
     Value(String),
     /// The pod has this value, but its command may replace or ignore it.
-    Doubtful(String),
+    MaybeOverridden(String),
     /// The command may set it.
-    UpToCommand,
+    MaybeSetByCommand,
     /// It is set to a value that is computed, or that comes from outside the pod.
     Hidden,
 }
@@ -299,40 +298,40 @@ pub(crate) enum PodValue {
 impl ImageSetting {
     /// Returns what `pod` shows about this setting. An `--override` wins over an assignment in the command, which wins
     /// over the container's variables.
-    pub(crate) fn in_pod(&self, pod: &BrokerPod<'_>) -> PodValue {
+    pub(crate) fn value_in_pod(&self, pod: &BrokerPod<'_>) -> PodValue {
         let statements = statements(&pod.command().join(" "));
         let words = || statements.iter().flatten().map(String::as_str);
-        let literal = |value: &str, shown: fn(String) -> PodValue| {
-            if value.contains(['$', '`']) { PodValue::Hidden } else { shown(value.to_owned()) }
+        let classify = |value: &str, if_literal: fn(String) -> PodValue| {
+            if is_computed(value) { PodValue::Hidden } else { if_literal(value.to_owned()) }
         };
 
         // An override beats every file and variable. Of several different ones, a script may run any.
         let mut overrides: Vec<&str> = (words().zip(words().skip(1)))
-            .filter_map(|(before, word)| match before {
+            .filter_map(|(previous, word)| match previous {
                 "--override" => Some(word),
                 _ => word.strip_prefix("--override="),
             })
             .chain(words().take(1).filter_map(|word| word.strip_prefix("--override=")))
-            .filter_map(|setting| value_of(setting, self.key))
+            .filter_map(|setting| assigned_value(setting, self.key))
             .collect();
         overrides.dedup();
         match overrides.as_slice() {
             [] => {}
-            [only] => return literal(only, PodValue::Value),
-            [.., last] => return literal(last, PodValue::Doubtful),
+            [only] => return classify(only, PodValue::Value),
+            [.., last] => return classify(last, PodValue::MaybeOverridden),
         }
 
         let is_understood = statements.iter().all(|statement| is_understood(statement, self.variables));
-        let shown = if is_understood { PodValue::Value } else { PodValue::Doubtful };
+        let if_literal = if is_understood { PodValue::Value } else { PodValue::MaybeOverridden };
         let names = || self.variables.iter().chain([&self.key]);
-        let mut assigned = words().filter_map(|word| names().find_map(|name| value_of(word, name)));
+        let mut assigned = words().filter_map(|word| names().find_map(|name| assigned_value(word, name)));
         if let Some(value) = assigned.next_back() {
-            return literal(value, shown);
+            return classify(value, if_literal);
         }
         match self.variables.iter().find(|name| pod.sets_variable(name)) {
-            Some(name) => pod.variable(name).map_or(PodValue::Hidden, |value| literal(value, shown)),
+            Some(name) => pod.variable(name).map_or(PodValue::Hidden, |value| classify(value, if_literal)),
             None if is_understood => PodValue::Unset,
-            None => PodValue::UpToCommand,
+            None => PodValue::MaybeSetByCommand,
         }
     }
 }
@@ -343,23 +342,24 @@ pub(crate) fn has_start_script(command: &[String]) -> bool {
 }
 
 /// Returns the variables that the image's start script gets, if `command` is understood. A computed value is `None`.
-pub(crate) fn variables_after(
+pub(crate) fn variables_after_command(
     command: &[String],
     variables: &BTreeMap<String, String>,
 ) -> Option<BTreeMap<String, Option<String>>> {
-    let mut after: BTreeMap<_, _> = variables.iter().map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
+    let mut values: BTreeMap<_, _> =
+        variables.iter().map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
     for statement in statements(&command.join(" ")) {
         if !is_understood(&statement, &[]) {
             return None;
         }
         if statement.first().is_some_and(|word| word == "unset") {
-            after.retain(|name, _| !statement.contains(name));
+            values.retain(|name, _| !statement.contains(name));
         }
         for (name, value) in statement.iter().filter_map(|word| word.split_once('=')) {
-            after.insert(name.to_owned(), (!value.contains(['$', '`'])).then(|| value.to_owned()));
+            values.insert(name.to_owned(), (!is_computed(value)).then(|| value.to_owned()));
         }
     }
-    Some(after)
+    Some(values)
 }
 
 /// Checks that `statement` only sets variables or runs the start script, and removes none of the `needed` variables.
@@ -373,15 +373,18 @@ fn is_understood(statement: &[String], needed: &[&str]) -> bool {
             // The letters of `sh -exc`. `env -i` and `env -u` remove variables.
             let is_flag = word.strip_prefix('-').is_some_and(|flags| flags.chars().all(|flag| "-cex".contains(flag)));
             // Bash runs the file that `BASH_ENV` names.
-            is_flag
-                || is_assignment(word) && value_of(word, "BASH_ENV").is_none()
-                || WRAPPERS.contains(&program)
-                || START_SCRIPTS.contains(&word)
+            let is_safe_assignment = is_assignment(word) && assigned_value(word, "BASH_ENV").is_none();
+            is_flag || is_safe_assignment || WRAPPERS.contains(&program) || START_SCRIPTS.contains(&word)
         }),
     }
 }
 
-fn value_of<'a>(word: &'a str, name: &str) -> Option<&'a str> {
+/// Checks whether the shell would expand a variable or run a command in `value`.
+fn is_computed(value: &str) -> bool {
+    value.contains(['$', '`'])
+}
+
+fn assigned_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
     word.strip_prefix(name)?.strip_prefix('=')
 }
 
@@ -395,17 +398,17 @@ fn statements(script: &str) -> Vec<Vec<String>> {
     let mut statements = Vec::new();
     let mut words = Vec::new();
     let mut word = String::new();
-    let mut quote = None;
-    let mut depth = 0_usize;
+    let mut open_quote = None;
+    let mut substitution_depth = 0_usize;
     let mut is_comment = false;
     for c in script.replace("\\\n", " ").chars() {
         match c {
             _ if is_comment && c != '\n' => {}
-            _ if quote == Some(c) => quote = None,
-            _ if quote.is_some() => word.push(c),
-            '"' | '\'' => quote = Some(c),
+            _ if open_quote == Some(c) => open_quote = None,
+            _ if open_quote.is_some() => word.push(c),
+            '"' | '\'' => open_quote = Some(c),
             '#' if word.is_empty() => is_comment = true,
-            ' ' | '\t' | '\n' | ';' | '&' | '|' if depth == 0 => {
+            ' ' | '\t' | '\n' | ';' | '&' | '|' if substitution_depth == 0 => {
                 words.extend((!word.is_empty()).then(|| std::mem::take(&mut word)));
                 is_comment = false;
                 if !matches!(c, ' ' | '\t') {
@@ -414,8 +417,8 @@ fn statements(script: &str) -> Vec<Vec<String>> {
             }
             _ => {
                 match c {
-                    '(' | '{' if depth > 0 || word.ends_with('$') => depth += 1,
-                    ')' | '}' => depth = depth.saturating_sub(1),
+                    '(' | '{' if substitution_depth > 0 || word.ends_with('$') => substitution_depth += 1,
+                    ')' | '}' => substitution_depth = substitution_depth.saturating_sub(1),
                     _ => {}
                 }
                 word.push(c);
@@ -423,7 +426,7 @@ fn statements(script: &str) -> Vec<Vec<String>> {
         }
     }
     // An open quote hides the rest of the script, so that word must not pass for an assignment.
-    if quote.is_some() || depth > 0 {
+    if open_quote.is_some() || substitution_depth > 0 {
         word.insert(0, '$');
     }
     words.extend((!word.is_empty()).then_some(word));

@@ -28,7 +28,8 @@ use crate::format::zeros::len_before_zeros;
 use crate::log::producer_events::{DataRun, ProducerEvent};
 use crate::terms::{Offset, Order, ProducerEpoch, ProducerId, Timestamp};
 
-/// A shortcut must skip this many bytes, or half of the segment. Less is not worth verifying after the broker's start.
+/// A shortcut must skip this many bytes, or half of the segment. Skipped bytes have to be checked for damage once the
+/// broker is running, and a smaller saving is not worth that.
 const MIN_SKIPPED_BYTES: u64 = 8 << 20;
 const PAGE_BYTES: usize = 4096;
 
@@ -37,13 +38,14 @@ const MIN_BLOCK_BYTES: u64 = 64 << 10;
 const MAX_BLOCK_BYTES: u64 = 64 << 20;
 /// A truncation leaves stale entries at the end of an index, so the last block checks at least this many.
 const LAST_BLOCK_ENTRIES: usize = 3;
-/// A sample reads at most this fraction of the segment, and keeps at most this many headers in memory.
+/// A sample reads at most one part in this many of the segment, and keeps at most `MAX_SAMPLED_BATCHES` headers.
 const SAMPLE_DIVISOR: u64 = 4;
 const MAX_SAMPLED_BATCHES: usize = 200_000;
 
+/// `LastBatchSearch::run` gives up after this many probes.
 const MAX_PROBES: usize = 200;
 /// Sequence numbers wrap to 0 here.
-const SEQUENCE_SPAN: i64 = 1 << 31;
+const SEQUENCE_MODULUS: i64 = 1 << 31;
 
 /// Whether a recovery has left out a part of an unflushed segment, because only the broker's process had crashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,12 +117,12 @@ impl CrashedSegment<'_> {
     pub(crate) fn skip_prefix(&self, read: ReadRange<'_>) -> Result<SkippedPrefix, FullReadReason> {
         let times = self.time_entries()?;
         let mut blocks = Blocks::new(self.base_offset, self.data_len, self.offset_index, read)?;
-        let last_block = blocks.last();
+        let last_block = blocks.last_number();
         let starts_at_base = blocks.read(0)?.first().is_some_and(|batch| batch.base_offset == self.base_offset);
         if !starts_at_base {
             return Err(FullReadReason::Mismatch);
         }
-        let (first_unproved, why) = self.prove_producers(&mut blocks)?;
+        let (first_unproved, reason_if_too_little) = self.prove_producers(&mut blocks)?;
         let resume_block = first_unproved.min(last_block);
         // The block before it shows whether the time index is up to date.
         blocks.read(resume_block.saturating_sub(1))?;
@@ -131,7 +133,7 @@ impl CrashedSegment<'_> {
         }
         let skipped_bytes = blocks.unread_bytes_before(resume_block);
         if skipped_bytes < MIN_SKIPPED_BYTES.min(self.data_len / 2) {
-            return Err(why);
+            return Err(reason_if_too_little);
         }
         let scanner = self.scanner_at(&blocks, resume_block, &next_batch, kept_times)?;
         Ok(SkippedPrefix { scanner, skipped_bytes })
@@ -140,47 +142,50 @@ impl CrashedSegment<'_> {
     /// Returns the first block from which every batch must be read to know the producers' state, and the reason to
     /// report if too little is skipped. An error means that the whole segment must be read.
     fn prove_producers(&self, blocks: &mut Blocks<'_>) -> Result<(usize, FullReadReason), FullReadReason> {
-        let last_block = blocks.last();
+        let last_block = blocks.last_number();
         let last_batches = blocks.read(last_block)?;
         let end_offset = last_batches.last().ok_or(FullReadReason::Mismatch)?.next_offset();
-        let has_plain_batch = last_batches.iter().any(|batch| !batch.producer_id.is_some());
+        let lacks_producer_id = last_batches.iter().any(|batch| !batch.producer_id.is_some());
         if self.hides_transactions() {
             return Err(FullReadReason::Transactions);
         }
+        // The snapshot has every producer. If too little is skipped all the same, the report calls that a mismatch.
         if self.snapshot_offset == end_offset {
             return Ok((last_block, FullReadReason::Mismatch));
         }
         if let Some(doubt) = self.doubt_after_snapshot {
             return Err(doubt);
         }
-        let (snapshot_block, batch) = blocks.find(self.snapshot_offset)?;
+        let (snapshot_block, batch) = blocks.find_batch(self.snapshot_offset)?;
         if batch.base_offset != self.snapshot_offset {
             return Err(FullReadReason::Mismatch);
         }
-        if has_plain_batch {
+        if lacks_producer_id {
             let first_unproved = if self.has_no_producers(blocks, end_offset)? { last_block } else { snapshot_block };
             return Ok((first_unproved, FullReadReason::PlainProducers));
         }
         LastBatchSearch::new(self.snapshot, self.snapshot_offset, snapshot_block).run(blocks)
     }
 
-    /// Checks whether transactions may have begun or ended before the newest snapshot. Only their batches show how.
+    /// Checks whether transactions may have begun or ended before the newest snapshot. Only their batches show how. A
+    /// producer has a `coordinator_epoch` once a transaction marker was written for it.
     fn hides_transactions(&self) -> bool {
         if self.snapshot_offset == self.base_offset {
             return false;
         }
-        let is_open = |producer: &SnapshotEntry| producer.current_txn_first_offset.is_some_and(|first| first.0 >= 0);
-        self.first_producers.iter().any(is_open)
-            || self.snapshot.iter().any(|producer| is_open(producer) || producer.coordinator_epoch >= 0)
+        self.first_producers.iter().any(has_open_transaction)
+            || self.snapshot.iter().any(|producer| has_open_transaction(producer) || producer.coordinator_epoch >= 0)
     }
 
-    /// Checks that the partition has no producer state. The leader vouches only for the batches below the high watermark.
+    /// Checks that the partition has no producer state. The leader's answer covers only the batches below the high
+    /// watermark, so the later ones are read.
     fn has_no_producers(&self, blocks: &mut Blocks<'_>, end_offset: Offset) -> Result<bool, FullReadReason> {
         if !self.snapshot.is_empty() || !self.first_producers.is_empty() || !(self.leader_knows_no_producer)() {
             return Ok(false);
         }
         let first_unconfirmed = self.high_watermark.clamp(self.base_offset, end_offset.plus(-1));
-        for number in blocks.find(first_unconfirmed)?.0..blocks.last() {
+        let (first_block, _) = blocks.find_batch(first_unconfirmed)?;
+        for number in first_block..blocks.last_number() {
             if blocks.is_sample_full() {
                 return Ok(false);
             }
@@ -192,7 +197,8 @@ impl CrashedSegment<'_> {
     /// Returns the entries of the time index, if both of their fields rise.
     fn time_entries(&self) -> Result<Vec<TimeEntry>, FullReadReason> {
         let len = len_before_zeros(self.time_index).next_multiple_of(time_index::ENTRY_LEN);
-        // On a full volume, Kafka runs on without the entries that need a new page.
+        // On a full volume, Kafka runs on without the entries that need a new page. So an index whose last page has no
+        // room for another entry may be incomplete.
         let may_lack_entries = len > 0 && len.next_multiple_of(PAGE_BYTES) - len < time_index::ENTRY_LEN;
         let entries: Vec<_> = time_index::decode(self.time_index).take(len / time_index::ENTRY_LEN).collect();
         let rises = entries.is_sorted_by(|a, b| a.timestamp < b.timestamp && a.relative_offset < b.relative_offset);
@@ -210,20 +216,21 @@ impl CrashedSegment<'_> {
         let (kept, later) = entries.split_at(count);
         let mut largest = Timestamp::NONE;
         if let Some(last) = kept.last() {
-            let (_, batch) = blocks.find(self.offset_of(last.relative_offset))?;
+            let (_, batch) = blocks.find_batch(self.offset_of(last.relative_offset))?;
             if batch.max_timestamp != last.timestamp {
                 return Err(FullReadReason::Mismatch);
             }
             largest = last.timestamp;
         }
-        // A batch without an index entry of its own gets no time entry if the next indexed batch has a later timestamp.
+        // No batch may be newer than the last kept time entry. The exception is a batch after the last offset index
+        // entry before `end`: Kafka adds time entries only with offset entries, so the next time entry covers it.
         let last_indexed = blocks.last_indexed_before(end);
-        let bound_of = |batch: &BatchHeader| match later.first() {
+        let max_timestamp_of = |batch: &BatchHeader| match later.first() {
             Some(next) if Some(batch.base_offset) > last_indexed => next.timestamp,
             _ => largest,
         };
         let mut earlier = blocks.batches().take_while(|batch| batch.base_offset < end);
-        if earlier.any(|batch| batch.max_timestamp > bound_of(batch)) {
+        if earlier.any(|batch| batch.max_timestamp > max_timestamp_of(batch)) {
             return Err(FullReadReason::Mismatch);
         }
         Ok(kept)
@@ -252,7 +259,7 @@ impl CrashedSegment<'_> {
     ) -> Result<SegmentScanner, FullReadReason> {
         let next_offset = next_batch.base_offset;
         let mut scanner = SegmentScanner::summarizing(self.base_offset, self.file_len, self.limits);
-        scanner.position = blocks.start(number);
+        scanner.position = blocks.start_position(number);
         scanner.next_offset = next_offset;
         scanner.largest_next_offset = next_offset;
         scanner.producer_end = Some(next_offset);
@@ -321,19 +328,19 @@ impl<'a> Blocks<'a> {
             let position = position_of(*entry);
             if position - start >= MIN_BLOCK_BYTES {
                 blocks.push(IndexedBlock { bytes: start..position, entries: first_entry..number, batches: Vec::new() });
-                (start, first_entry) = (position, number);
+                start = position;
+                first_entry = number;
             }
         }
         blocks.push(IndexedBlock { bytes: start..len, entries: first_entry..entries.len(), batches: Vec::new() });
         Ok(Self { base_offset, entries, all: blocks, read_range, len, sampled_bytes: 0, sampled_batches: 0 })
     }
 
-    /// Returns the number of the last block.
-    fn last(&self) -> usize {
+    fn last_number(&self) -> usize {
         self.all.len() - 1
     }
 
-    fn start(&self, number: usize) -> u64 {
+    fn start_position(&self, number: usize) -> u64 {
         self.all.get(number).map_or(self.len, |block| block.bytes.start)
     }
 
@@ -347,7 +354,7 @@ impl<'a> Blocks<'a> {
     }
 
     /// Returns the number and the batches of each block from `first` on that was read.
-    fn read_from(&self, first: usize) -> impl Iterator<Item = (usize, &[BatchHeader])> {
+    fn sampled_from(&self, first: usize) -> impl Iterator<Item = (usize, &[BatchHeader])> {
         let blocks = self.all.iter().enumerate().skip(first);
         blocks.filter(|(_, block)| !block.batches.is_empty()).map(|(number, block)| (number, block.batches.as_slice()))
     }
@@ -367,7 +374,6 @@ impl<'a> Blocks<'a> {
         self.entries.get(..count).unwrap_or_default()
     }
 
-    /// Returns the offset in the last index entry that is below `end`.
     fn last_indexed_before(&self, end: Offset) -> Option<Offset> {
         let count = self.entries.partition_point(|entry| self.offset_of(*entry) < end);
         Some(self.offset_of(*self.entries.get(count.checked_sub(1)?)?))
@@ -378,14 +384,13 @@ impl<'a> Blocks<'a> {
     }
 
     /// Returns the batch that has `offset`, and the number of its block.
-    fn find(&mut self, offset: Offset) -> Result<(usize, BatchHeader), FullReadReason> {
+    fn find_batch(&mut self, offset: Offset) -> Result<(usize, BatchHeader), FullReadReason> {
         // An entry has the last offset of a whole append, so the batch is in that append or after the entry before it.
         let entry = self.entries.partition_point(|entry| self.offset_of(*entry) < offset);
         let first = self.all.partition_point(|block| block.entries.end < entry);
-        for number in first..=self.last().min(first + 1) {
-            let batches = self.read(number)?;
-            if let Some(batch) = batches.iter().find(|batch| (batch.base_offset..batch.next_offset()).contains(&offset))
-            {
+        for number in first..=self.last_number().min(first + 1) {
+            let has_offset = |batch: &&BatchHeader| (batch.base_offset..batch.next_offset()).contains(&offset);
+            if let Some(batch) = self.read(number)?.iter().find(has_offset) {
                 return Ok((number, *batch));
             }
         }
@@ -394,7 +399,7 @@ impl<'a> Blocks<'a> {
 
     /// Returns the batches of a block, and reads it if that was not done before.
     fn read(&mut self, number: usize) -> Result<&[BatchHeader], FullReadReason> {
-        let is_last = number == self.last();
+        let is_last = number == self.last_number();
         let block = self.all.get_mut(number).ok_or(FullReadReason::Mismatch)?;
         if block.batches.is_empty() {
             let len = block.bytes.end - block.bytes.start;
@@ -417,6 +422,10 @@ impl<'a> Blocks<'a> {
     }
 }
 
+fn has_open_transaction(producer: &SnapshotEntry) -> bool {
+    producer.current_txn_first_offset.is_some_and(|first| first.0 >= 0)
+}
+
 fn position_of(entry: OffsetEntry) -> u64 {
     entry.position.unsigned_abs().into()
 }
@@ -426,8 +435,8 @@ fn valid_batches(mut bytes: &[u8]) -> Vec<BatchHeader> {
     let mut batches: Vec<BatchHeader> = Vec::new();
     while let Ok((batch, rest)) = UncheckedBatch::split_first(bytes) {
         let header = *batch.header();
-        let follows = batches.last().is_none_or(|last| last.next_offset() == header.base_offset);
-        if header.magic != MAGIC || header.last_offset_delta < 0 || !follows || batch.check_crc().is_err() {
+        let is_consecutive = batches.last().is_none_or(|last| last.next_offset() == header.base_offset);
+        if header.magic != MAGIC || header.last_offset_delta < 0 || !is_consecutive || batch.check_crc().is_err() {
             break;
         }
         batches.push(header);
@@ -469,17 +478,11 @@ struct LastBatchSearch {
 }
 
 impl LastBatchSearch {
-    /// Starts at the snapshot of `offset`, which is in `block`.
     fn new(snapshot: &[SnapshotEntry], offset: Offset, block: usize) -> Self {
         let mut proved = HashMap::default();
-        for entry in snapshot {
-            let is_open = entry.current_txn_first_offset.is_some_and(|first| first.0 >= 0);
-            if entry.last_sequence >= 0 && !is_open {
-                proved.insert(
-                    entry.producer_id,
-                    LastSequence { epoch: entry.producer_epoch, sequence: entry.last_sequence },
-                );
-            }
+        for entry in snapshot.iter().filter(|entry| entry.last_sequence >= 0 && !has_open_transaction(entry)) {
+            let last = LastSequence { epoch: entry.producer_epoch, sequence: entry.last_sequence };
+            proved.insert(entry.producer_id, last);
         }
         Self { proved, next_block: block, next_offset: offset, has_transaction: false }
     }
@@ -490,9 +493,10 @@ impl LastBatchSearch {
     /// stretch of unread blocks (a *gap*), and finds producers that have started or stopped there. Reading more of the
     /// segment's end (the *tail*) finds those that write rarely.
     fn run(mut self, blocks: &mut Blocks<'_>) -> Result<(usize, FullReadReason), FullReadReason> {
-        let end = blocks.last() + 1;
-        let mut tail_start = blocks.last();
+        let end = blocks.last_number() + 1;
+        let mut tail_start = blocks.last_number();
         let mut probes = 0;
+        // This starts above 0, so that the first reads extend the tail.
         let mut probed_blocks = 2;
         self.advance(blocks)?;
         while self.next_block < end && !self.has_transaction && probes < MAX_PROBES && !blocks.is_sample_full() {
@@ -521,17 +525,18 @@ impl LastBatchSearch {
     /// blocks it has read.
     fn probe(&mut self, blocks: &mut Blocks<'_>) -> Result<usize, FullReadReason> {
         let gap_start = self.next_block;
-        let gap_end = (gap_start..blocks.last()).find(|number| blocks.is_read(*number)).unwrap_or(blocks.last());
+        let gap_end =
+            (gap_start..blocks.last_number()).find(|number| blocks.is_read(*number)).unwrap_or(blocks.last_number());
         let middle = gap_start.midpoint(gap_end);
         let mut producers = HashSet::default();
         let mut end = middle;
         while end < gap_end && self.next_block == gap_start {
-            let known = producers.len();
-            let more = end..gap_end.min(end + (end - middle).max(1));
-            end = more.end;
-            read_producers(blocks, more, &mut producers)?;
+            let earlier_count = producers.len();
+            let next_blocks = end..gap_end.min(end + (end - middle).max(1));
+            end = next_blocks.end;
+            read_producers(blocks, next_blocks, &mut producers)?;
             self.advance(blocks)?;
-            if producers.len() == known {
+            if producers.len() == earlier_count {
                 break;
             }
         }
@@ -539,14 +544,14 @@ impl LastBatchSearch {
     }
 
     /// Moves `next_block` past each read block at whose end the sequence numbers account for all unread offsets. Each
-    /// unread offset adds 1 to `debt`, and each sequence number that a known producer has spent unseen takes 1 off.
+    /// unread offset adds 1 to `unaccounted`. Each sequence number that a known producer spent unseen takes 1 off.
     fn advance(&mut self, blocks: &Blocks<'_>) -> Result<(), FullReadReason> {
-        let mut seen: HashMap<ProducerId, LastSequence> = HashMap::default();
+        let mut unproved: HashMap<ProducerId, LastSequence> = HashMap::default();
         let mut expected_block = self.next_block;
         let mut expected_offset = self.next_offset;
         // The unread offsets that no producer accounts for; `None` while nothing is unread.
-        let mut debt: Option<i64> = None;
-        for (number, batches) in blocks.read_from(self.next_block) {
+        let mut unaccounted: Option<i64> = None;
+        for (number, batches) in blocks.sampled_from(self.next_block) {
             // The block of the snapshot can begin before it.
             let covered = batches.partition_point(|batch| batch.base_offset < self.next_offset);
             let batches = batches.get(covered..).unwrap_or_default();
@@ -555,7 +560,7 @@ impl LastBatchSearch {
                 return Err(FullReadReason::Mismatch);
             }
             if unread > 0 {
-                debt = Some(debt.unwrap_or(0).saturating_add(unread));
+                unaccounted = Some(unaccounted.unwrap_or(0).saturating_add(unread));
             }
             for batch in batches {
                 if batch.attributes.is_transactional() || batch.attributes.is_control() {
@@ -566,21 +571,23 @@ impl LastBatchSearch {
                 if !batch.producer_id.is_some() {
                     continue;
                 }
-                let now = LastSequence { epoch: batch.producer_epoch, sequence: batch.last_sequence() };
-                let before =
-                    seen.insert(batch.producer_id, now).or_else(|| self.proved.get(&batch.producer_id).copied());
-                if let (Some(debt), Some(before)) = (&mut debt, before)
-                    && before.epoch == now.epoch
+                let id = batch.producer_id;
+                let current = LastSequence { epoch: batch.producer_epoch, sequence: batch.last_sequence() };
+                let previous = unproved.insert(id, current).or_else(|| self.proved.get(&id).copied());
+                if let (Some(unaccounted), Some(previous)) = (&mut unaccounted, previous)
+                    && previous.epoch == current.epoch
                 {
-                    *debt -=
-                        (i64::from(batch.base_sequence) - i64::from(before.sequence) - 1).rem_euclid(SEQUENCE_SPAN);
+                    let spent_unseen = i64::from(batch.base_sequence) - i64::from(previous.sequence) - 1;
+                    *unaccounted -= spent_unseen.rem_euclid(SEQUENCE_MODULUS);
                 }
             }
             expected_block = number + 1;
-            match debt {
+            match unaccounted {
                 None | Some(0) => {
-                    self.proved.extend(seen.drain());
-                    (self.next_block, self.next_offset, debt) = (expected_block, expected_offset, None);
+                    self.proved.extend(unproved.drain());
+                    self.next_block = expected_block;
+                    self.next_offset = expected_offset;
+                    unaccounted = None;
                 }
                 // A producer has skipped sequence numbers, so the count proves nothing from here on.
                 Some(..0) => break,
@@ -591,7 +598,6 @@ impl LastBatchSearch {
     }
 }
 
-/// Reads blocks, and adds their producers to `producers`.
 fn read_producers(
     blocks: &mut Blocks<'_>,
     numbers: Range<usize>,
@@ -609,7 +615,7 @@ fn last_batches<'a>(
     later: impl Iterator<Item = &'a BatchHeader>,
     offsets: &Range<Offset>,
 ) -> Vec<ProducerEvent> {
-    let stored = snapshot.iter().map(|entry| DataRun {
+    let from_snapshot = snapshot.iter().map(|entry| DataRun {
         producer_id: entry.producer_id,
         producer_epoch: entry.producer_epoch,
         first_base_offset: entry.last_offset.plus(-i64::from(entry.offset_delta)),
@@ -619,11 +625,11 @@ fn last_batches<'a>(
         offset_delta: entry.offset_delta,
         timestamp: entry.timestamp,
     });
-    let read = later.filter(|batch| batch.producer_id.is_some()).map(DataRun::of_batch);
+    let from_sample = later.filter(|batch| batch.producer_id.is_some()).map(DataRun::of_batch);
     let mut runs: HashMap<ProducerId, DataRun> = HashMap::default();
-    for run in stored.chain(read).filter(|run| offsets.contains(&run.last_offset)) {
-        let known = runs.entry(run.producer_id).or_insert(run);
-        *known = DataRun { first_base_offset: known.first_base_offset, ..run };
+    for run in from_snapshot.chain(from_sample).filter(|run| offsets.contains(&run.last_offset)) {
+        let merged = runs.entry(run.producer_id).or_insert(run);
+        *merged = DataRun { first_base_offset: merged.first_base_offset, ..run };
     }
     let mut runs: Vec<DataRun> = runs.into_values().collect();
     runs.order_by_key(|run| run.first_base_offset);

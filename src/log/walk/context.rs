@@ -3,14 +3,10 @@
 //! A checksum shows that bytes are a batch, but not that the batch belongs here. The indexes and the producer snapshot
 //! were written when the batch was appended, so they can show that. But an index can also be stale: a copy of a log dir
 //! can have one from before a cleaning or a truncation.
-//!
-//! A log is *gapless* if nothing suggests that it was ever compacted, and *dense* from an offset on if no known
-//! compaction has reached that offset. Each file casts one *vote* for or against a run of consecutive batches: for it
-//! if more of its entries match the batches (*hits*) than contradict them (*misses*).
 
 use std::sync::{Arc, OnceLock};
 
-use super::source::{SegmentSource, valid_at};
+use super::source::{SegmentSource, valid_header_at};
 use super::span;
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::offset_index::OffsetEntry;
@@ -36,7 +32,7 @@ pub(crate) struct SegmentContext {
     pub(crate) epochs: Arc<[EpochEntry]>,
     /// The leader epoch of the last valid batch before this segment.
     pub(crate) previous_epoch: Option<LeaderEpoch>,
-    /// The leader epoch of the first batch of the next segment.
+    /// The leader epoch of the next segment's first batch.
     pub(crate) next_epoch: Option<LeaderEpoch>,
     /// The entries of the segment's `.index`, in ascending order.
     pub(crate) index: Vec<OffsetEntry>,
@@ -46,7 +42,7 @@ pub(crate) struct SegmentContext {
     /// The offset from which this broker's cleaner has not compacted the log; `None` if it is not a compacted log.
     pub(crate) dirty_from: Option<Offset>,
     /// The base offsets of the segments of which only an index is left, in ascending order.
-    pub(crate) leftovers: Arc<[Offset]>,
+    pub(crate) orphan_index_bases: Arc<[Offset]>,
     /// The checkpointed recovery point and high watermark.
     pub(crate) checkpoints: [Option<Offset>; 2],
     /// Whether ambiguous batches count as valid, where their offsets fit between their neighbors.
@@ -64,7 +60,8 @@ impl SegmentContext {
 
     /// Checks whether a checkpoint or the index of a lost segment shows that the log went on after `end`.
     pub(crate) fn continued_after(&self, end: Offset) -> bool {
-        self.checkpoints.iter().any(|checkpoint| *checkpoint > Some(end)) || self.leftovers.last() >= Some(&end)
+        self.checkpoints.iter().any(|checkpoint| *checkpoint > Some(end))
+            || self.orphan_index_bases.last() >= Some(&end)
     }
 
     /// Returns the checkpoint's entry for the epoch that contains `offset`.
@@ -73,7 +70,6 @@ impl SegmentContext {
         self.epochs.get(after.checked_sub(1)?).copied()
     }
 
-    /// Returns the epoch that the checkpoint lists for `offset`.
     pub(super) fn listed_epoch(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.epoch_at(offset).map(|entry| entry.epoch)
     }
@@ -88,8 +84,7 @@ impl SegmentContext {
         self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch).is_ok()
     }
 
-    /// Checks whether the index has an entry for this batch.
-    pub(super) fn indexes(&self, position: u64, header: &BatchHeader) -> bool {
+    pub(super) fn has_index_entry(&self, position: u64, header: &BatchHeader) -> bool {
         let found = i32::try_from(position).ok().and_then(|position| {
             let at = self.index.binary_search_by_key(&position, |entry| entry.position);
             self.index.get(at.ok()?)
@@ -98,7 +93,7 @@ impl SegmentContext {
         found.is_some_and(|entry| self.absolute(entry.relative_offset) >= header.base_offset)
     }
 
-    /// Checks whether this segment can hold the offsets of a batch.
+    /// Checks whether the batch's last offset is in the range of offsets that this segment can have.
     pub(super) fn can_hold(&self, header: &BatchHeader) -> bool {
         let relative = header.base_offset.0.checked_sub(self.base_offset.0);
         let last = relative.and_then(|first| first.checked_add(i64::from(header.last_offset_delta)));
@@ -111,14 +106,13 @@ impl SegmentContext {
     }
 
     /// Returns the offset of the time index entry that has the largest timestamp of this batch.
-    pub(super) fn timed_offset(&self, header: &BatchHeader) -> Option<Offset> {
+    pub(super) fn time_index_offset(&self, header: &BatchHeader) -> Option<Offset> {
         let times = &self.witnesses.times;
         let at = times.binary_search_by_key(&header.max_timestamp, |entry| entry.timestamp);
         Some(self.absolute(times.get(at.ok()?)?.relative_offset))
     }
 
-    /// Returns the snapshot's entries whose last batch ends from `first` to `last`.
-    pub(super) fn last_batches(&self, first: Offset, last: Offset) -> impl Iterator<Item = &SnapshotEntry> {
+    pub(super) fn producers_ending_in(&self, first: Offset, last: Offset) -> impl Iterator<Item = &SnapshotEntry> {
         let all = self.witnesses.producers.as_deref().unwrap_or_default();
         let from = all.partition_point(|producer| producer.last_offset < first);
         all.iter().skip(from).take_while(move |producer| producer.last_offset <= last)
@@ -128,36 +122,40 @@ impl SegmentContext {
     /// that offset must have existed, so the end of the segment was lost.
     ///
     /// In a compacted log, the indexes count only if they fit the remaining batches, or they may predate a compaction.
-    pub(crate) fn names_offset_from(&self, source: &mut impl SegmentSource, end: Offset) -> bool {
+    pub(crate) fn proves_lost_end(&self, source: &mut impl SegmentSource, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
         let Witnesses { times, aborts, .. } = &self.witnesses;
-        let leftover = self.leftovers.get(self.leftovers.partition_point(|offset| *offset < end));
+        let leftover = self.orphan_index_bases.get(self.orphan_index_bases.partition_point(|offset| *offset < end));
         let last_abort = aborts.last().map(|abort| &abort.last_offset);
         if leftover.into_iter().chain(last_abort).any(|offset| missing.contains(offset)) {
             return true;
         }
         let is_missing = |relative| missing.contains(&self.absolute(relative));
         let is_past_end = |position: i32| u64::from(position.unsigned_abs()) >= self.len;
-        let is_named =
+        let is_indexed =
             self.index.last().is_some_and(|entry| is_past_end(entry.position) && is_missing(entry.relative_offset))
                 || times.last().is_some_and(|entry| is_missing(entry.relative_offset));
-        is_named && (self.is_gapless || self.misfits(source) == Misfits::default())
+        is_indexed && (self.is_gapless || self.index_mismatches(source) == IndexMismatches::default())
     }
 
     /// Compares the indexes with the first batches of the segment. If those are damaged, they disprove no entry.
-    pub(super) fn misfits(&self, source: &mut impl SegmentSource) -> Misfits {
-        *self.witnesses.misfits.get_or_init(|| {
+    pub(super) fn index_mismatches(&self, source: &mut impl SegmentSource) -> IndexMismatches {
+        *self.witnesses.index_mismatches.get_or_init(|| {
             let mut votes = Votes::default();
             let mut position = 0;
             while position < self.len.min(COMPARED_BYTES) {
-                let Some(header) = valid_at(source, position, self.len) else {
-                    return Misfits::default();
+                let Some(header) = valid_header_at(source, position, self.len) else {
+                    return IndexMismatches::default();
                 };
                 votes.add(self, position, &header);
                 position += header.size();
             }
-            votes.end(self, position);
-            Misfits { index: votes.index.misses, times: votes.times.misses, is_misaligned: votes.misaligned > 0 }
+            votes.end_run(self, position);
+            IndexMismatches {
+                index: votes.index.misses,
+                times: votes.times.misses,
+                is_misaligned: votes.misaligned > 0,
+            }
         })
     }
 }
@@ -171,22 +169,21 @@ pub(crate) struct Witnesses {
     pub(crate) aborts: Vec<AbortedTxn>,
     /// The snapshot at its end, sorted by last offset; `None` if there is no valid one.
     pub(crate) producers: Option<Vec<SnapshotEntry>>,
-    /// The comparison of the indexes with the first batches. It is made when an index first contradicts an intact
-    /// batch.
-    pub(crate) misfits: OnceLock<Misfits>,
+    /// The comparison of the indexes with the first batches. It is made when an index first contradicts a batch.
+    pub(crate) index_mismatches: OnceLock<IndexMismatches>,
 }
 
 /// How many entries of a segment's indexes do not fit its intact batches.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Misfits {
+pub(crate) struct IndexMismatches {
     index: u32,
     times: u32,
     /// Whether an entry of the offset index points into a batch.
     is_misaligned: bool,
 }
 
-impl Misfits {
-    /// Checks whether the indexes are stale, because one wrong base offset cannot explain the entries.
+impl IndexMismatches {
+    /// Checks whether the indexes are stale: one wrong base offset explains at most one mismatch in each index.
     pub(super) fn are_stale(self) -> bool {
         self.index > 1 || self.times > 1 || self.is_misaligned
     }
@@ -194,7 +191,7 @@ impl Misfits {
 
 /// Checks whether a snapshot's entry has the producer, the sequence numbers and the timestamp of this batch.
 pub(super) fn describes(entry: &SnapshotEntry, header: &BatchHeader) -> bool {
-    // A marker changes the entry's timestamp, and compaction changes the batch's.
+    // A marker changes the entry's timestamp. Compaction changes the batch's, and leaves fewer records than offsets.
     let keeps_time = !header.attributes.is_transactional() && i64::from(header.records_count) == span(header);
     entry.producer_id == header.producer_id
         && (!keeps_time || entry.timestamp == header.max_timestamp)
@@ -206,14 +203,15 @@ pub(super) fn differ_in_one_bit(a: i64, b: i64) -> bool {
     (a ^ b).count_ones() == 1
 }
 
-/// How often one file agrees with some batches, and how often it contradicts them.
+/// How many entries of one file match some batches (hits), and how many contradict them (misses).
 #[derive(Debug, Clone, Copy, Default)]
 struct VoteCount {
     hits: u32,
     misses: u32,
 }
 
-/// What the files say about consecutive batches. Each file has one vote, because any one of them can be corrupt.
+/// What the files say about a run of consecutive batches. A file votes for the run if it has more hits than misses, and
+/// against it if it has fewer. Each file has only one vote, because any one of them can be corrupt.
 #[derive(Debug, Default)]
 pub(super) struct Votes {
     index: VoteCount,
@@ -222,14 +220,13 @@ pub(super) struct Votes {
     /// Whether the batches contradict the segment names or the leader epochs in a way that one wrong field cannot.
     is_out_of_place: bool,
     /// The offset of the latest index entry. It can be that of a later batch of the same append.
-    indexed: Option<Offset>,
+    unmatched_entry: Option<Offset>,
     previous: Option<(u64, BatchHeader)>,
     /// The highest offset and the largest timestamp so far.
     highest: Option<(Offset, Timestamp)>,
-    /// The batch at the start of the segment.
-    first: Option<BatchHeader>,
+    first_batch: Option<BatchHeader>,
     /// How many batches have a leader epoch that is listed for other offsets.
-    other_epochs: u32,
+    wrong_epoch_batches: u32,
     /// How many entries of the offset index point into a batch.
     misaligned: u32,
     /// How many batches have a timestamp that the time index rules out, even if it is from before a cleaning.
@@ -240,60 +237,29 @@ impl Votes {
     /// Compares the next batch of a run with each file, and counts the hits and misses. The misses are taken back if
     /// one wrong base offset explains them.
     pub(super) fn add(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
-        let after = match self.previous {
+        let expected = match self.previous {
             Some((_, previous)) => previous.next_offset(),
             None if position == 0 => segment.base_offset,
             None => header.base_offset,
         };
-        let misses = [self.index, self.times, self.snapshot].map(|count| count.misses);
+        let earlier_misses = [self.index, self.times, self.snapshot].map(|count| count.misses);
         self.add_index(segment, position, header);
-        self.add_times(segment, after.min(header.base_offset), header);
+        self.add_times(segment, expected.min(header.base_offset), header);
         self.add_epoch(segment, position, header);
-        let own = (header.last_offset(), header.max_timestamp);
-        let (offset, time) = self.highest.unwrap_or(own);
-        self.highest = Some((offset.max(own.0), time.max(own.1)));
-        let is_data = header.records_count > 0 && !header.attributes.is_control();
-        for entry in segment.last_batches(header.base_offset, header.last_offset()) {
-            let ends_here = entry.last_offset == header.last_offset();
-            if describes(entry, header) {
-                self.snapshot.hits += u32::from(ends_here);
-            } else if is_data && !(ends_here && entry.producer_id == header.producer_id) {
-                self.snapshot.misses += 1;
-            }
+        self.add_snapshot(segment, header);
+        let last_offset = header.last_offset();
+        let (offset, time) = self.highest.unwrap_or((last_offset, header.max_timestamp));
+        self.highest = Some((offset.max(last_offset), time.max(header.max_timestamp)));
+        if let Some((previous_position, previous)) = self.previous {
+            let is_consecutive = expected == header.base_offset;
+            self.is_out_of_place |= previous_position == 0 && is_wrong_start(segment, &previous, header)
+                || is_consecutive && !segment.can_hold(&previous) && !segment.can_hold(header);
         }
-        if let Some((0, first)) = self.previous {
-            // The first two batches lie below the offset in the file name, which only a log's first segment may do. If
-            // just the first one's base offset were damaged, the second would be where it belongs.
-            self.is_out_of_place |= segment.previous_epoch.is_some()
-                && first.base_offset < segment.base_offset
-                && header.base_offset < segment.base_offset.plus(span(&first));
-        }
-        if after == header.base_offset
-            && let Some((at, previous)) = self.previous
-        {
-            // Kafka names a new segment after its first batch. Compaction explains a later start, but no other epoch.
-            let has_other_epoch = |batch: &BatchHeader| {
-                segment.listed_epoch(batch.base_offset).is_some_and(|listed| listed != batch.partition_leader_epoch)
-            };
-            let starts_late = at == 0
-                && previous.base_offset > segment.base_offset
-                && !previous.attributes.is_control()
-                && previous.records_count > 0
-                && segment.previous_epoch.is_some()
-                && segment.is_dense_at(segment.base_offset)
-                && (segment.is_gapless || has_other_epoch(&previous) && has_other_epoch(header));
-            // The cleaner drops an entry of the transaction index together with its marker.
-            let skipped = segment.base_offset..previous.base_offset;
-            let lacks_abort = at == 0
-                && segment.is_dense_at(segment.base_offset)
-                && (segment.witnesses.aborts.first()).is_some_and(|abort| skipped.contains(&abort.last_offset));
-            self.is_out_of_place |=
-                starts_late || lacks_abort || !segment.can_hold(&previous) && !segment.can_hold(header);
-        }
-        // One wrong base offset contradicts every file, but says nothing against the batches around it.
+        // A batch has "moved" if damage has changed its base offset: that is one bit off, or out of the segment's
+        // range. Such a batch contradicts every file, but says nothing against the batches around it.
         let may_have_moved = self.previous.is_some_and(|(_, previous)| {
-            differ_in_one_bit(header.base_offset.0, after.0) && segment.is_dense_at(after)
-                || after != header.base_offset && segment.can_hold(&previous) && !segment.can_hold(header)
+            differ_in_one_bit(header.base_offset.0, expected.0) && segment.is_dense_at(expected)
+                || expected != header.base_offset && segment.can_hold(&previous) && !segment.can_hold(header)
         });
         self.previous = Some((position, *header));
         let is_moved_first = position == 0
@@ -301,33 +267,49 @@ impl Votes {
             && (0..64).any(|bit| {
                 let base_offset = Offset(header.base_offset.0 ^ (1 << bit));
                 segment.can_hold(&BatchHeader { base_offset, ..*header })
-                    && (base_offset == after || !segment.is_gapless)
+                    && (base_offset == expected || !segment.is_gapless)
             });
         if may_have_moved || is_moved_first {
-            [self.index.misses, self.times.misses, self.snapshot.misses] = misses;
+            [self.index.misses, self.times.misses, self.snapshot.misses] = earlier_misses;
         }
         if may_have_moved {
-            self.skip();
+            self.skip_damaged();
         }
     }
 
     /// Notes a damaged batch. The entries that describe it must not count against its neighbors.
-    pub(super) fn skip(&mut self) {
-        (self.previous, self.indexed) = (None, None);
+    pub(super) fn skip_damaged(&mut self) {
+        self.previous = None;
+        self.unmatched_entry = None;
+    }
+
+    /// Counts the hits and misses of the snapshot entries whose last offset is in this batch.
+    fn add_snapshot(&mut self, segment: &SegmentContext, header: &BatchHeader) {
+        let is_data = header.records_count > 0 && !header.attributes.is_control();
+        for entry in segment.producers_ending_in(header.base_offset, header.last_offset()) {
+            let ends_here = entry.last_offset == header.last_offset();
+            if describes(entry, header) {
+                self.snapshot.hits += u32::from(ends_here);
+            } else if is_data && !(ends_here && entry.producer_id == header.producer_id) {
+                self.snapshot.misses += 1;
+            }
+        }
     }
 
     /// Counts a batch whose leader epoch the checkpoint lists for other offsets. Two of them put the run out of place.
     /// A run whose first batch fits the start of the segment is exempt.
     fn add_epoch(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
-        self.first = self.first.or((position == 0).then_some(*header));
+        self.first_batch = self.first_batch.or((position == 0).then_some(*header));
         let epoch = header.partition_leader_epoch;
-        if self.first.is_none_or(|first| !segment.starts_with(&first))
+        if self.first_batch.is_none_or(|first| !segment.starts_with(&first))
             && let Some(listed) = segment.epoch_at(header.base_offset)
             && listed.epoch != epoch
             && segment.lists_epoch(epoch)
         {
-            // The checkpoint may be wrong: a startup that reads a damaged epoch lists it, and the true one too late.
-            let may_be_true = match self.first {
+            // The checkpoint may be the wrong one: a startup that reads a damaged epoch lists it, and starts the true
+            // epoch too late. So a batch is excused if its epoch is above the listed one, or if the next segment does
+            // not confirm the listed one. A run from byte 0 must also fit the segment's name and the next epoch.
+            let may_be_true = match self.first_batch {
                 Some(first) => {
                     first.base_offset == segment.base_offset
                         && epoch > listed.epoch
@@ -335,23 +317,23 @@ impl Votes {
                 }
                 None => epoch > listed.epoch || segment.next_epoch.is_none_or(|next_epoch| next_epoch < listed.epoch),
             };
-            self.other_epochs += u32::from(!may_be_true);
-            self.is_out_of_place |= self.other_epochs > 1;
+            self.wrong_epoch_batches += u32::from(!may_be_true);
+            self.is_out_of_place |= self.wrong_epoch_batches > 1;
         }
     }
 
     /// Counts a hit if an index entry names the last offset of this batch. An entry that points into the batch, or
     /// names a lower offset, is a miss.
     fn add_index(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
-        if let Some((at, offset)) = entry_from(segment, position) {
-            if at == position {
-                self.indexed = Some(offset);
-            } else if at < position + header.size() {
+        if let Some((entry_position, offset)) = index_entry_from(segment, position) {
+            if entry_position == position {
+                self.unmatched_entry = Some(offset);
+            } else if entry_position < position + header.size() {
                 self.index.misses += 1;
                 self.misaligned += 1;
             }
         }
-        if let Some(offset) = self.indexed.take_if(|offset| *offset <= header.last_offset()) {
+        if let Some(offset) = self.unmatched_entry.take_if(|offset| *offset <= header.last_offset()) {
             self.index.hits += u32::from(offset == header.last_offset());
             self.index.misses += u32::from(offset != header.last_offset());
         }
@@ -364,18 +346,18 @@ impl Votes {
         let covering = times.get(times.partition_point(|entry| segment.absolute(entry.relative_offset) < last));
         if let Some(entry) = covering {
             // An entry names the first batch that has reached its timestamp.
-            let is_tied = entry.timestamp == header.max_timestamp && segment.absolute(entry.relative_offset) > last;
+            let is_late = entry.timestamp == header.max_timestamp && segment.absolute(entry.relative_offset) > last;
             // The cleaner lowers the timestamp of a batch only by removing some of its records.
             let is_other_batch = entry.timestamp > header.max_timestamp
                 && segment.absolute(entry.relative_offset) == last
                 && i64::from(header.records_count) == span(header);
-            self.mistimed += u32::from(entry.timestamp < header.max_timestamp || is_tied || is_other_batch);
+            self.mistimed += u32::from(entry.timestamp < header.max_timestamp || is_late || is_other_batch);
         }
-        if let Some(offset) = segment.timed_offset(header) {
+        if let Some(offset) = segment.time_index_offset(header) {
             self.times.hits += u32::from(offset == last);
-            let shift = offset.0.wrapping_sub(last.0);
-            // Older releases name the record instead of the batch. One flipped bit is no sign of another log.
-            if (header.base_offset..=last).contains(&offset) || shift.unsigned_abs().is_power_of_two() {
+            let distance = offset.0.wrapping_sub(last.0);
+            // Older releases name a record in the batch. A distance of a power of two may be just one flipped bit.
+            if (header.base_offset..=last).contains(&offset) || distance.unsigned_abs().is_power_of_two() {
                 return;
             }
         }
@@ -388,8 +370,8 @@ impl Votes {
     }
 
     /// Notes that the batches end at `position`. An index entry never points past the batch that it names.
-    pub(super) fn end(&mut self, segment: &SegmentContext, position: u64) {
-        if let Some(((_, offset), (_, last))) = entry_from(segment, position).zip(self.previous) {
+    pub(super) fn end_run(&mut self, segment: &SegmentContext, position: u64) {
+        if let Some(((_, offset), (_, last))) = index_entry_from(segment, position).zip(self.previous) {
             self.index.misses += u32::from(offset <= last.last_offset());
         }
         // A time index entry has the largest timestamp up to its offset.
@@ -429,17 +411,43 @@ impl Votes {
         self.index.hits > self.index.misses
     }
 
-    /// Returns how many files speak for the batches, and how many against them.
-    pub(super) fn result(&self) -> (usize, usize) {
-        let counts = [self.index, self.times, self.snapshot];
-        let agrees = |count: &&VoteCount| count.hits > count.misses;
-        let against = counts.iter().filter(|count| count.misses > count.hits).count();
-        (counts.iter().filter(agrees).count(), against + usize::from(self.is_out_of_place))
+    pub(super) fn files_for(&self) -> usize {
+        [self.index, self.times, self.snapshot].iter().filter(|count| count.hits > count.misses).count()
+    }
+
+    /// Counts the files that speak against the batches. The segment names and the leader epochs count as one more.
+    pub(super) fn files_against(&self) -> usize {
+        let against = [self.index, self.times, self.snapshot].iter().filter(|count| count.misses > count.hits).count();
+        against + usize::from(self.is_out_of_place)
     }
 }
 
+/// Checks whether a segment's first two batches contradict its name in a way that one wrong base offset cannot explain.
+fn is_wrong_start(segment: &SegmentContext, first: &BatchHeader, second: &BatchHeader) -> bool {
+    // Both are below the offset in the file name. Only a log's first segment (no `previous_epoch`) may start so.
+    let starts_early = segment.previous_epoch.is_some()
+        && first.base_offset < segment.base_offset
+        && second.base_offset < segment.base_offset.plus(span(first));
+    if first.next_offset() != second.base_offset || !segment.is_dense_at(segment.base_offset) {
+        return starts_early;
+    }
+    // Kafka names a new segment after its first batch. Compaction explains a later start, but no other epoch.
+    let has_other_epoch = |batch: &BatchHeader| {
+        segment.listed_epoch(batch.base_offset).is_some_and(|listed| listed != batch.partition_leader_epoch)
+    };
+    let starts_late = first.base_offset > segment.base_offset
+        && !first.attributes.is_control()
+        && first.records_count > 0
+        && segment.previous_epoch.is_some()
+        && (segment.is_gapless || has_other_epoch(first) && has_other_epoch(second));
+    // The cleaner drops an entry of the transaction index together with its marker.
+    let skipped = segment.base_offset..first.base_offset;
+    let lacks_abort = segment.witnesses.aborts.first().is_some_and(|abort| skipped.contains(&abort.last_offset));
+    starts_early || starts_late || lacks_abort
+}
+
 /// Returns the position and the offset of the first index entry at or after `position`.
-fn entry_from(segment: &SegmentContext, position: u64) -> Option<(u64, Offset)> {
+fn index_entry_from(segment: &SegmentContext, position: u64) -> Option<(u64, Offset)> {
     let at = |position: i32| u64::from(position.unsigned_abs());
     let index = &segment.index;
     let entry = index.get(index.partition_point(|entry| at(entry.position) < position))?;

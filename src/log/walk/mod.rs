@@ -4,14 +4,17 @@
 //! at the first bad one. A [`BatchWalk`] also checks the fields that no checksum covers: base offset, length, leader
 //! epoch and magic. It is the one judge of a segment's bytes for `verify`, `preflight`, `salvage` and `export`.
 //!
-//! Where the offsets of neighbors contradict each other, the walk finds the batch whose base offset is wrong. A wrong
-//! leader epoch also takes the neighbors, because epochs never fall within a log. `leader-epoch-checkpoint` alone
+//! Where the offsets of neighbors contradict each other, the walk finds the batch whose base offset is wrong. The
+//! neighbors also reveal a wrong leader epoch, because epochs never fall within a log. `leader-epoch-checkpoint` alone
 //! cannot decide: a startup that reads a wrong epoch adds it to that file and drops true ones.
 //!
-//! A log is *dense* up to a batch if nothing before it shows compaction, and *gapless* if the other files show none
-//! either. A batch is *intact* if its checksum is valid, and *raised* or *lowered* if damage has changed its base
-//! offset. A *doubt* means that two readings of an intact batch fit, and `--keep-ambiguous` is the *decision* to keep
-//! it. The *survey* is a pass that finds intact batches which are *foreign*: a record's value, or another log's sector.
+//! A batch is *intact* if its checksum is valid, and *raised* or *lowered* if damage has changed its base offset. An
+//! intact batch is *foreign* if it is not this log's, but a record's value or a sector of another log. A *survey* of
+//! the segment finds the foreign batches and excludes them. Its result is reused.
+//!
+//! A log is *gapless* if nothing shows that it was ever compacted. `segment.checkpoints` are its recovery point and
+//! high watermark. A *placement* is the verdict of the indexes, the snapshot and the sequence numbers on a base offset:
+//! `Confirmed`, `Unopposed`, proven to be another (`Moved`), or `Ambiguous`.
 
 mod context;
 mod correction;
@@ -25,20 +28,27 @@ use foldhash::HashMap;
 
 use self::context::differ_in_one_bit;
 use self::origin::{SECTOR, is_spliced};
-use self::placement::{OffsetPlacement, Placed, shift};
-use self::search::{BatchSearch, Floor, next_legacy};
+use self::placement::{BatchInContext, OffsetPlacement, sequence_shift};
+use self::search::{BatchSearch, NextBatchFloor, next_legacy};
 use self::source::legacy_at;
 use crate::format::batch::LOG_OVERHEAD_I64;
 use crate::format::record_batch::BatchHeader;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 pub(crate) use context::{SegmentContext, Witnesses};
-pub(crate) use correction::{Corrected, Correction, correct, may_correct};
+pub(crate) use correction::{CorrectedBatch, Correction, correct, may_correct};
 pub(crate) use range::{DamagedRange, Defect, RangeDoubt, SegmentPart};
-pub(crate) use source::{SegmentSource, header_at, valid_at};
+pub(crate) use source::{SegmentSource, header_at, valid_header_at};
 
-/// A batch's defect, the position up to which it reaches, and what is unsure about it.
-type Flaw = (Defect, u64, Option<RangeDoubt>);
+/// What is wrong with the batch at the walk's position.
+#[derive(Clone, Copy)]
+struct Flaw {
+    defect: Defect,
+    /// The position up to which the defect reaches.
+    end: u64,
+    /// The two readings of an intact batch, if both fit the evidence.
+    doubt: Option<RangeDoubt>,
+}
 
 /// A producer after its latest batch in the segment.
 #[derive(Debug, Clone, Copy, Default)]
@@ -46,7 +56,7 @@ struct WalkedProducer {
     /// Its epoch, and the *shift* of its latest data batch: the base offset minus the base sequence.
     shift: Option<(ProducerEpoch, i64)>,
     /// The offset of a record of its open transaction.
-    open: Option<Offset>,
+    in_transaction_at: Option<Offset>,
 }
 
 /// Walks one segment from its start. The work is linear in the length of the file.
@@ -57,12 +67,13 @@ pub(crate) struct BatchWalk<'a> {
     search: BatchSearch<'a>,
     position: u64,
     next_offset: Offset,
-    epoch: Option<LeaderEpoch>,
-    /// Whether neither the checkpoints nor a batch so far show compaction.
+    last_epoch: Option<LeaderEpoch>,
+    /// Whether no compaction is known from this segment on. Unlike `is_gapless`, this also holds in the part of a
+    /// compacted log that this broker's cleaner has not reached.
     is_dense: bool,
     has_legacy: bool,
-    /// The doubts about single batches that were kept by a decision.
-    kept: Vec<RangeDoubt>,
+    /// The doubts about single batches that `--keep-ambiguous` has kept.
+    kept_doubts: Vec<RangeDoubt>,
     producers: HashMap<ProducerId, WalkedProducer>,
 }
 
@@ -73,10 +84,10 @@ impl<'a> BatchWalk<'a> {
             search: BatchSearch::new(segment),
             position: 0,
             next_offset: segment.base_offset,
-            epoch: segment.previous_epoch,
+            last_epoch: segment.previous_epoch,
             is_dense: segment.is_dense_at(segment.base_offset),
             has_legacy: false,
-            kept: Vec::new(),
+            kept_doubts: Vec::new(),
             producers: HashMap::default(),
         }
     }
@@ -88,7 +99,8 @@ impl<'a> BatchWalk<'a> {
 
     /// Skips to a batch that the index names and whose base offset is trusted.
     pub(crate) fn resume(&mut self, position: u64, base_offset: Offset) {
-        (self.position, self.next_offset) = (position, base_offset);
+        self.position = position;
+        self.next_offset = base_offset;
     }
 
     /// Returns the next part; `None` at the end of the file. The parts cover the file without gaps or overlaps.
@@ -98,10 +110,13 @@ impl<'a> BatchWalk<'a> {
         if position >= len {
             return None;
         }
+        // Even an intact first batch can be foreign, so the start of a segment is always surveyed.
         if position == 0 && legacy_at(source, 0, len).is_none() {
             self.search.survey(source, 0, self.next_offset);
         }
-        let header = valid_at(source, position, len);
+        let header = valid_header_at(source, position, len);
+        // A batch is *spliced* if a sector boundary in its header may join this log's base offset to another log's
+        // records.
         let may_be_foreign =
             header.is_some_and(|header| is_spliced(source, self.segment, position, &header, self.next_offset));
         if may_be_foreign {
@@ -110,33 +125,32 @@ impl<'a> BatchWalk<'a> {
         let is_excluded = (position == 0 || may_be_foreign) && self.search.is_excluded(position);
         let header = match header {
             Some(header) if !is_excluded => header,
-            _ => return Some(self.not_a_batch(source)),
+            _ => return Some(self.legacy_or_damage(source)),
         };
         let end = position + header.size();
-        let flaw = self.flaw(source, &header);
-        if let Some(flaw @ (_, until, _)) = flaw.filter(|flaw| !self.keeps(flaw.2)) {
+        if let Some(flaw) = self.find_flaw(source, &header).filter(|flaw| !self.keep_despite(flaw.doubt)) {
             self.search.survey(source, position, self.next_offset);
-            let after = self.search.at_boundary(source, until, self.floor());
-            return Some(SegmentPart::Damaged(self.damaged(source, flaw, after)));
+            let next_batch = self.search.at_boundary(source, flaw.end, self.floor());
+            return Some(SegmentPart::Damaged(self.skip_damage(source, flaw, next_batch)));
         }
         self.is_dense &= !shows_compaction(&header, self.next_offset);
         self.note_producer(&header);
         self.position = end;
         self.next_offset = header.next_offset();
-        self.epoch = Some(header.partition_leader_epoch);
+        self.last_epoch = Some(header.partition_leader_epoch);
         Some(SegmentPart::Batch { position, header })
     }
 
-    /// Checks whether there is a `doubt` that the operator has decided in favor of the batch, and notes it.
-    fn keeps(&mut self, doubt: Option<RangeDoubt>) -> bool {
+    /// Checks whether there is a `doubt` that `--keep-ambiguous` decides in favor of the batch, and records it if so.
+    fn keep_despite(&mut self, doubt: Option<RangeDoubt>) -> bool {
         let kept = if self.segment.keeps_ambiguous { doubt } else { None };
-        self.kept.extend(kept);
+        self.kept_doubts.extend(kept);
         kept.is_some()
     }
 
-    /// Returns, after the last part, the doubts about the batches that were kept by a decision.
-    pub(crate) fn kept(&self) -> impl Iterator<Item = RangeDoubt> {
-        self.search.kept().chain(self.kept.iter().copied())
+    /// Returns, after the last part, the doubts about the batches that `--keep-ambiguous` has kept.
+    pub(crate) fn kept_doubts(&self) -> impl Iterator<Item = RangeDoubt> {
+        self.search.kept_doubts().chain(self.kept_doubts.iter().copied())
     }
 
     /// Returns the positions in `range` at which runs of intact batches start that may be this log's.
@@ -153,22 +167,22 @@ impl<'a> BatchWalk<'a> {
 
     /// Checks, after the last part, whether a file proves that the offsets up to the next segment were lost and not
     /// compacted away.
-    pub(crate) fn lacks_end(&self, source: &mut impl SegmentSource) -> bool {
+    pub(crate) fn has_lost_end(&self, source: &mut impl SegmentSource) -> bool {
         let segment = self.segment;
         let end = self.next_offset;
         if segment.next_base.is_none_or(|next_base| next_base <= end) {
             return false;
         }
         // The cleaner keeps a marker as long as its transaction has records.
-        let lacks_marker = segment.witnesses.producers.as_ref().is_some_and(|later| {
-            let is_open = |id: &ProducerId, record: Offset| {
-                let mut entries = later.iter().filter(|entry| entry.producer_id == *id);
+        let lacks_marker = segment.witnesses.producers.as_ref().is_some_and(|snapshot| {
+            let is_still_open = |id: &ProducerId, record: Offset| {
+                let mut entries = snapshot.iter().filter(|entry| entry.producer_id == *id);
                 entries.any(|entry| entry.current_txn_first_offset.is_some_and(|first| first <= record))
             };
             let mut producers = self.producers.iter();
-            producers.any(|(id, producer)| producer.open.is_some_and(|record| !is_open(id, record)))
+            producers.any(|(id, producer)| producer.in_transaction_at.is_some_and(|record| !is_still_open(id, record)))
         });
-        lacks_marker || segment.names_offset_from(source, end)
+        lacks_marker || segment.proves_lost_end(source, end)
     }
 
     fn note_producer(&mut self, header: &BatchHeader) {
@@ -177,33 +191,34 @@ impl<'a> BatchWalk<'a> {
         }
         let producer = self.producers.entry(header.producer_id).or_default();
         if header.attributes.is_control() {
-            producer.open = None;
+            producer.in_transaction_at = None;
         } else if header.attributes.is_transactional() && header.records_count > 0 {
-            producer.open = Some(header.base_offset);
+            producer.in_transaction_at = Some(header.base_offset);
         }
-        if let Some(shift) = shift(header) {
+        if let Some(shift) = sequence_shift(header) {
             producer.shift = Some((header.producer_epoch, shift));
         }
     }
 
-    /// Bundles a batch with what came before it, so that `Placed::judge` can weigh the evidence about its base offset.
-    fn placed<'h>(&'h self, position: u64, header: &'h BatchHeader) -> Placed<'h> {
-        let before = self.producers.get(&header.producer_id).and_then(|producer| producer.shift);
-        Placed {
+    /// Bundles a batch with what came before it, so that `judge` can return its placement.
+    fn placed<'h>(&'h self, position: u64, header: &'h BatchHeader) -> BatchInContext<'h> {
+        let last_shift = self.producers.get(&header.producer_id).and_then(|producer| producer.shift);
+        BatchInContext {
             segment: self.segment,
             position,
             header,
-            lowest: self.next_offset,
-            shift_before: before.and_then(|(epoch, shift)| (epoch == header.producer_epoch).then_some(shift)),
+            min_base: self.next_offset,
+            shift_before: last_shift.and_then(|(epoch, shift)| (epoch == header.producer_epoch).then_some(shift)),
         }
     }
 
-    fn floor(&self) -> Floor {
-        Floor { offset: self.next_offset, epoch: self.epoch }
+    /// Returns the lowest offset and leader epoch that the next batch may have.
+    fn floor(&self) -> NextBatchFloor {
+        NextBatchFloor { offset: self.next_offset, epoch: self.last_epoch }
     }
 
     /// Returns the part at a position without a usable batch: a message of magic 0 or 1, or else a damaged range.
-    fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> SegmentPart {
+    fn legacy_or_damage(&mut self, source: &mut impl SegmentSource) -> SegmentPart {
         let position = self.position;
         let floor = self.floor();
         if let Some((size, last_offset)) = legacy_at(source, position, self.segment.len) {
@@ -213,39 +228,42 @@ impl<'a> BatchWalk<'a> {
             return SegmentPart::Legacy { position, size };
         }
         self.search.survey(source, position, floor.offset);
-        let after = self.search.after_invalid(source, position, floor);
-        let mut range = self.damaged(source, (Defect::Invalid, position, None), after);
+        let next_batch = self.search.after_invalid(source, position, floor);
+        let flaw = Flaw { defect: Defect::Invalid, end: position, doubt: None };
+        let mut range = self.skip_damage(source, flaw, next_batch);
         if (self.has_legacy || position == 0)
             && let Some((found, offset)) = next_legacy(source, self.segment, &range)
         {
-            (range.len, range.resume_offset) = (found - position, Some(offset));
-            (range.after, range.doubt, range.last_intact) = (None, None, None);
-            (self.position, self.next_offset) = (found, floor.offset);
+            // The range ends earlier, at a message of magic 0 or 1.
+            range.len = found - position;
+            range.resume_offset = Some(offset);
+            range = DamagedRange { next_batch: None, doubt: None, last_intact: None, ..range };
+            self.resume(found, floor.offset);
         }
         SegmentPart::Damaged(range)
     }
 
-    /// Returns the damaged range up to the batch `after`, and moves the walk there. If that batch has a wrong or
-    /// doubtful base offset, the range includes it.
-    fn damaged(
+    /// Returns the damaged range up to `next_batch`, and moves the walk there. If that batch has a wrong or doubtful
+    /// base offset, the range includes it.
+    fn skip_damage(
         &mut self,
         source: &mut impl SegmentSource,
-        (defect, _, mut doubt): Flaw,
-        mut after: Option<(u64, BatchHeader)>,
+        Flaw { defect, mut doubt, .. }: Flaw,
+        mut next_batch: Option<(u64, BatchHeader)>,
     ) -> DamagedRange {
-        if let Some((at, header)) = after {
-            let placement = self.after_damage(source, at, &header);
-            let its_doubt = placement.doubt(header.base_offset);
+        if let Some((position, header)) = next_batch {
+            let placement = self.judge_resumed(source, position, &header);
+            let next_doubt = placement.doubt(header.base_offset);
             let is_wrong = matches!(placement, OffsetPlacement::Moved(_));
-            if is_wrong || its_doubt.is_some() && !self.segment.keeps_ambiguous {
-                doubt = doubt.or(its_doubt);
-                after = (self.search).at_boundary(source, at + header.size(), self.floor());
+            if is_wrong || next_doubt.is_some() && !self.segment.keeps_ambiguous {
+                doubt = doubt.or(next_doubt);
+                next_batch = self.search.at_boundary(source, position + header.size(), self.floor());
             } else {
-                self.kept.extend(its_doubt);
+                self.kept_doubts.extend(next_doubt);
             }
         }
-        let end = after.map_or(self.segment.len, |(position, _)| position);
-        let after = after.map(|(_, header)| header);
+        let end = next_batch.map_or(self.segment.len, |(position, _)| position);
+        let after = next_batch.map(|(_, header)| header);
         let first = header_at(source, self.position);
         let (foreign_from, ambiguous) = self.search.excluded_in(self.position..end);
         let range = DamagedRange {
@@ -253,8 +271,8 @@ impl<'a> BatchWalk<'a> {
             len: end - self.position,
             first_offset: self.next_offset,
             resume_offset: after.map(|header| header.base_offset).or(self.segment.next_base),
-            epoch_before: self.epoch,
-            after,
+            epoch_before: self.last_epoch,
+            next_batch: after,
             defect,
             gave_up: self.search.gave_up(),
             is_unreadable: !source.is_readable(self.position..end),
@@ -267,14 +285,13 @@ impl<'a> BatchWalk<'a> {
         self.position = end;
         self.next_offset = range.resume_offset.unwrap_or(self.next_offset);
         // The range can hold the marker of any open transaction.
-        self.producers.values_mut().for_each(|producer| producer.open = None);
+        self.producers.values_mut().for_each(|producer| producer.in_transaction_at = None);
         range
     }
 
-    /// Checks the base offset of the first batch after damage, which no batch before it can contradict. In a dense log,
-    /// it should end where the next batch begins. A difference counts only if a flipped bit or a lost sector explains
-    /// it.
-    fn after_damage(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> OffsetPlacement {
+    /// Checks the base offset of the first batch after damage, which no batch before it can contradict. Without
+    /// compaction it ends where the next batch begins. A difference counts if a flipped bit or lost sector explains it.
+    fn judge_resumed(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> OffsetPlacement {
         let segment = self.segment;
         let placed = self.placed(position, header);
         let end = position + header.size();
@@ -290,34 +307,35 @@ impl<'a> BatchWalk<'a> {
         }
         let log_end = segment.checkpoints.into_iter().flatten().max();
         let segment_end = segment.next_base.or(log_end);
-        let following = if end == segment.len {
+        let next_base = if end == segment.len {
             segment_end
         } else {
             // The next batch counts only if its own successor confirms it.
-            valid_at(source, end, segment.len).and_then(|next| {
+            valid_header_at(source, end, segment.len).and_then(|next| {
                 let third = header_at(source, end + next.size()).map(|header| header.base_offset);
                 let is_confirmed = third.or(segment_end) == Some(next.next_offset());
                 (is_confirmed && next.records_count > 0).then_some(next.base_offset)
             })
         };
-        let right = following.map(|offset| offset.plus(-span(header)));
+        let fitting_base = next_base.map(|offset| offset.plus(-span(header)));
         // A lost sector can end inside the base offset.
-        let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
+        let crosses_sector = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
         let stored = header.base_offset;
-        let Some(other) = right.filter(|base| {
-            *base >= self.next_offset && (differ_in_one_bit(stored.0, base.0) || is_split && *base != stored)
-        }) else {
+        let is_explained = |base: Offset| differ_in_one_bit(stored.0, base.0) || crosses_sector && base != stored;
+        let Some(other) = fitting_base.filter(|base| *base >= self.next_offset && is_explained(*base)) else {
             return OffsetPlacement::Unopposed;
         };
-        // A checkpoint can be older than the last batch, and a gap after a batch can be the cleaner's.
+        // A lower `other` is proof, because the batch then overlaps its successor. A higher one means only a gap, which
+        // the cleaner may have left. At the end of the log, the checkpoint can be older than the last batch.
         let ends_log = end == segment.len && segment.next_base.is_none();
         if !ends_log && other < stored {
             return OffsetPlacement::Moved(other);
         }
-        let is_announced = header_at(source, self.position)
+        // The damaged batch's header speaks for `stored` if both its length and its offsets lead exactly here.
+        let follows_damaged_header = header_at(source, self.position)
             .is_some_and(|previous| self.position + previous.size() == position && previous.next_offset() == stored);
         match placed.judge(source) {
-            OffsetPlacement::Unopposed if !is_announced => OffsetPlacement::Ambiguous { other, until: end },
+            OffsetPlacement::Unopposed if !follows_damaged_header => OffsetPlacement::Ambiguous { other, until: end },
             placement => placement,
         }
     }
@@ -329,68 +347,120 @@ impl<'a> BatchWalk<'a> {
         position: u64,
         header: &BatchHeader,
     ) -> Option<Offset> {
-        let zeroed = SECTOR - position % SECTOR;
+        let zeroed_bytes = (SECTOR - position % SECTOR).min(8);
         if source.read(position - position % SECTOR, SECTOR).iter().any(|byte| *byte != 0) {
             return None;
         }
-        let other = header.base_offset.plus(1 << (8 * (8 - zeroed.min(8))));
-        let next = valid_at(source, position + header.size(), self.segment.len);
+        // The field has 8 bytes and is big-endian. This adds the lowest of its zeroed bits.
+        let other = header.base_offset.plus(1 << (8 * (8 - zeroed_bytes)));
+        let next = valid_header_at(source, position + header.size(), self.segment.len);
         let limit = next.map(|next| next.base_offset).or(self.segment.next_base)?;
         (other.plus(span(header)) <= limit).then_some(other)
     }
 
     /// Returns what is wrong with the base offset or else the leader epoch of the intact batch at the walk's position.
-    fn flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
+    fn find_flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
         let stored = header.base_offset;
         let end = self.position + header.size();
         let is_in_sequence = stored == self.next_offset;
         let mut placement =
             if self.is_dense { OffsetPlacement::Unopposed } else { self.placed(self.position, header).judge(source) };
-        match placement {
-            OffsetPlacement::Moved(_) => {}
-            OffsetPlacement::Confirmed if stored >= self.next_offset => {}
-            _ if is_in_sequence => {}
-            _ => {
-                if let Some((defect, until)) = self.misplaced(source, header, end) {
-                    return Some((defect, until, None));
-                }
-                if self.is_dense && stored > self.next_offset {
-                    placement = self.after_first_gap(source, header, end);
-                }
+        let needs_neighbors = match placement {
+            OffsetPlacement::Moved(_) => false,
+            OffsetPlacement::Confirmed => stored < self.next_offset,
+            OffsetPlacement::Unopposed | OffsetPlacement::Ambiguous { .. } => !is_in_sequence,
+        };
+        if needs_neighbors {
+            if let Some(flaw) = self.offset_flaw(source, header, end) {
+                return Some(flaw);
+            }
+            if self.is_dense && stored > self.next_offset {
+                placement = self.judge_first_gap(source, header, end);
             }
         }
         match placement {
-            OffsetPlacement::Moved(right) => return Some((Defect::Moved(right), end, None)),
+            OffsetPlacement::Moved(right) => return Some(Flaw { defect: Defect::Moved(right), end, doubt: None }),
             OffsetPlacement::Ambiguous { until, .. } => {
-                return Some((Defect::Unplaced, until, placement.doubt(stored)));
+                return Some(Flaw { defect: Defect::Ambiguous, end: until, doubt: placement.doubt(stored) });
             }
             OffsetPlacement::Confirmed | OffsetPlacement::Unopposed => {}
         }
-        let epoch = match right_epoch(source, self.segment, self.floor(), header, end)? {
-            Ok(epoch) => epoch,
-            Err(both) => return Some((Defect::Unplaced, end, Some(RangeDoubt::Epoch(both)))),
-        };
-        // The epoch looks wrong. But within a gap, a flipped base offset may have moved the batch among another
-        // epoch's.
+        let flaw = self.epoch_flaw(source, header, end)?;
+        let Defect::Epoch(epoch) = flaw.defect else { return Some(flaw) };
+        // The epoch looks wrong. But within a gap, a flipped base offset may have moved the batch into another epoch.
         let has_its_epoch = |offset: &Offset| self.segment.listed_epoch(*offset) == Some(header.partition_leader_epoch);
-        let mut others = self.placed(self.position, header).alternatives(source).into_iter();
+        let mut others = self.placed(self.position, header).alternative_bases(source).into_iter();
         let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != OffsetPlacement::Confirmed;
-        Some(match others.find(has_its_epoch) {
-            Some(other) if may_have_moved => {
-                let doubt = RangeDoubt::OffsetOrEpoch { stored, other, epoch };
-                (Defect::Unplaced, end, Some(doubt))
-            }
-            _ => (Defect::Epoch(epoch), end, None),
-        })
+        let Some(other) = others.find(has_its_epoch).filter(|_| may_have_moved) else { return Some(flaw) };
+        Some(Flaw { defect: Defect::Ambiguous, end, doubt: Some(RangeDoubt::OffsetOrEpoch { stored, other, epoch }) })
     }
 
-    /// Judges a batch that does not start where the previous one ended. Returns its defect and the position at which
-    /// that ends, or `None` if the batch may be right. A gap alone proves nothing, because compaction leaves gaps.
-    fn misplaced(&mut self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Option<(Defect, u64)> {
+    /// Judges the leader epoch of the batch that ends at `end`; `None` if nothing contradicts it. The checkpoint's
+    /// epoch wins if it fits the neighbors and is confirmed. Otherwise only a dip or a spike, such as 5, 1, 5 or
+    /// 5, 9, 5, is wrong, and the right epoch is that of a neighbor.
+    fn epoch_flaw(&self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Option<Flaw> {
+        let segment = self.segment;
+        let stored = header.partition_leader_epoch;
+        let previous = self.last_epoch;
+        let entry = segment.epoch_at(header.base_offset);
+        let starts_here = entry.is_some_and(|entry| entry.start_offset >= self.next_offset);
+        let listed = entry.map(|entry| entry.epoch);
+        if previous == Some(stored) && (!starts_here || listed == previous) {
+            return None;
+        }
+        let [next, third] = self.next_two_epochs(source, end);
+        let fits = |epoch: LeaderEpoch| previous <= Some(epoch) && next.is_none_or(|next| epoch <= next);
+        let is_one_bit = |epoch: &LeaderEpoch| (epoch.0 ^ stored.0).count_ones() == 1;
+        if let Some(listed) = listed.filter(|epoch| *epoch != stored && fits(*epoch)) {
+            let is_confirmed = starts_here || previous == Some(listed) || next == Some(listed);
+            let is_next_epoch = i64::from(stored.0) == i64::from(listed.0) + 1;
+            // The checkpoint may lack a true epoch, and lists none for upgraded batches. So an unlisted epoch stands if
+            // the next batch has it too. Without a next batch, it stands if it fits, and either follows the listed
+            // epoch or differs from it in more than one bit.
+            let is_true_but_unlisted = !segment.lists_epoch(stored)
+                && next.map_or(fits(stored) && (is_next_epoch || !is_one_bit(&listed)), |next| next == stored);
+            if is_confirmed && !is_true_but_unlisted {
+                return Some(Flaw { defect: Defect::Epoch(listed), end, doubt: None });
+            }
+        }
+        let is_doubted = listed != Some(stored);
+        let is_dip = previous.is_some_and(|low| stored < low && next.map_or(is_doubted, |next| next >= low));
+        let is_spike =
+            next.is_some_and(|next| next < stored && fits(next)) && third.map_or(is_doubted, |third| third < stored);
+        if !is_dip && !is_spike {
+            return None;
+        }
+        // The right epoch is the neighbor's that is one flipped bit away. If both or neither are, it is ambiguous.
+        match (previous, next) {
+            (Some(previous), Some(next)) if previous != next && is_one_bit(&previous) == is_one_bit(&next) => {
+                Some(Flaw { defect: Defect::Ambiguous, end, doubt: Some(RangeDoubt::Epoch([previous, next])) })
+            }
+            _ => Some(Flaw { defect: Defect::Epoch(next.filter(is_one_bit).or(previous).or(next)?), end, doubt: None }),
+        }
+    }
+
+    fn next_two_epochs(&self, source: &mut impl SegmentSource, mut position: u64) -> [Option<LeaderEpoch>; 2] {
+        let mut epochs = [None; 2];
+        for epoch in &mut epochs {
+            if position == self.segment.len {
+                *epoch = self.segment.next_epoch;
+            }
+            let Some(header) = valid_header_at(source, position, self.segment.len) else {
+                break;
+            };
+            *epoch = Some(header.partition_leader_epoch);
+            position += header.size();
+        }
+        epochs
+    }
+
+    /// Judges a batch that ends at `end` and does not start where the previous one ended. Returns `None` if it may be
+    /// right. A gap alone proves nothing, because compaction leaves gaps.
+    fn offset_flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Option<Flaw> {
         let len = self.segment.len;
-        let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
-        let direct = valid_at(source, end, len).filter(|next| self.segment.can_hold(next));
-        let is_continued = direct.is_some_and(|next| next.base_offset == header.next_offset());
+        let wrong_if = |is_wrong: bool| is_wrong.then_some(Flaw { defect: Defect::BaseOffset, end, doubt: None });
+        let adjacent = valid_header_at(source, end, len).filter(|next| self.segment.can_hold(next));
+        let is_continued = adjacent.is_some_and(|next| next.base_offset == header.next_offset());
         if header.base_offset < self.next_offset {
             // The first batch of a follower's log can start below the segment's base offset.
             let is_first = self.position == 0 && self.segment.previous_epoch.is_none();
@@ -401,23 +471,17 @@ impl<'a> BatchWalk<'a> {
         }
         // The header of a damaged successor can still show where this batch ended.
         let following = header_at(source, end).map(|next| next.base_offset);
-        if direct.is_none() && following == Some(self.next_offset.plus(span(header))) {
+        if adjacent.is_none() && following == Some(self.next_offset.plus(span(header))) {
             return wrong_if(true);
         }
-        let successor = direct.map(|next| (end, next)).or_else(|| {
+        let successor = adjacent.map(|next| (end, next)).or_else(|| {
             self.search.survey(source, self.position, self.next_offset);
             self.search.at_boundary(source, end, self.floor())
         });
         match successor {
             Some((_, next)) if next.base_offset >= header.next_offset() => None,
-            Some((position, next)) => {
-                let after_both = position + next.size();
-                let third = valid_at(source, after_both, len);
-                let limit = third.map(|third| third.base_offset).or(self.segment.next_base);
-                let is_raised = self.causes_overlap(source, header, &next, limit);
-                is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
-            }
-            None => wrong_if(self.segment.next_base.is_none() && self.raises_log_end(header)),
+            Some((position, next)) => self.overlap_flaw(source, header, &next, position + next.size()),
+            None => wrong_if(self.segment.next_base.is_none() && self.is_last_batch_raised(header)),
         }
     }
 
@@ -425,66 +489,74 @@ impl<'a> BatchWalk<'a> {
     ///
     /// One flipped bit explains it as well as compaction does if the successor that would tell them apart is damaged,
     /// or was never written.
-    fn after_first_gap(&self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> OffsetPlacement {
+    fn judge_first_gap(&self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> OffsetPlacement {
         let segment = self.segment;
         let other = self.next_offset;
         let placed = self.placed(self.position, header);
         let lacks_successor = if end < segment.len {
             let following = header_at(source, end).map(|next| next.base_offset);
             following != Some(header.next_offset())
-                && valid_at(source, end, segment.len).is_none_or(|next| !segment.can_hold(&next))
+                && valid_header_at(source, end, segment.len).is_none_or(|next| !segment.can_hold(&next))
         } else {
             segment.is_gapless && segment.next_base.is_none() && !header.attributes.is_control()
         };
-        let is_open = lacks_successor
+        let may_be_raised = lacks_successor
             && header.records_count > 0
             && differ_in_one_bit(header.base_offset.0, other.0)
             && !segment.checkpoints.contains(&Some(header.next_offset()))
-            && !placed.is_lowest();
+            && !placed.has_lowest_base();
         match placed.judge(source) {
-            OffsetPlacement::Unopposed if is_open => OffsetPlacement::Ambiguous { other, until: end },
+            OffsetPlacement::Unopposed if may_be_raised => OffsetPlacement::Ambiguous { other, until: end },
             placement => placement,
         }
     }
 
-    /// For two batches that overlap, returns `true` if this one was raised and `false` if `next` was lowered; `None` if
-    /// both fit equally well. `limit` is the offset that follows both.
-    fn causes_overlap(
+    /// Judges a batch that overlaps `next`, which ends at `next_end`. Returns `None` if only `next` is wrong. If either
+    /// can be wrong, the flaw covers both.
+    fn overlap_flaw(
         &self,
         source: &mut impl SegmentSource,
         header: &BatchHeader,
         next: &BatchHeader,
-        limit: Option<Offset>,
-    ) -> Option<bool> {
-        let highest_own = next.base_offset.0.saturating_sub(span(header));
-        if highest_own < self.next_offset.0 {
-            return Some(false);
+        next_end: u64,
+    ) -> Option<Flaw> {
+        let this_was_raised = Flaw { defect: Defect::BaseOffset, end: self.position + header.size(), doubt: None };
+        let third = valid_header_at(source, next_end, self.segment.len);
+        let offset_after_both = third.map(|third| third.base_offset).or(self.segment.next_base);
+        // `max_own_base` and `max_next_base` are the highest base offsets at which each batch fits before its
+        // successor. If one batch has no room between its neighbors, then moving it explains nothing, and the other one
+        // is wrong.
+        let max_own_base = next.base_offset.0.saturating_sub(span(header));
+        if max_own_base < self.next_offset.0 {
+            return None;
         }
-        let highest = limit.map_or(i64::MAX, |limit| limit.0.saturating_sub(span(next)));
-        let ends_log = limit.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
-        if ends_log || highest < header.next_offset().0 {
-            return Some(true);
+        let max_next_base = offset_after_both.map_or(i64::MAX, |limit| limit.0.saturating_sub(span(next)));
+        let next_ends_log = offset_after_both.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
+        if next_ends_log || max_next_base < header.next_offset().0 {
+            return Some(this_was_raised);
         }
         let placed = self.placed(self.position, header);
-        match placed.judge(source) {
-            _ if placed.is_lowest() => return Some(false),
-            OffsetPlacement::Confirmed if limit.is_some() => return Some(false),
-            OffsetPlacement::Moved(_) => return Some(true),
-            _ => {}
+        let placement = placed.judge(source);
+        if placed.has_lowest_base() || placement == OffsetPlacement::Confirmed && offset_after_both.is_some() {
+            return None;
         }
+        if matches!(placement, OffsetPlacement::Moved(_)) {
+            return Some(this_was_raised);
+        }
+        // If only one of the two is explained by a flipped bit or an exact fit, that one is wrong.
         let may_be_raised =
-            highest_own == self.next_offset.0 || is_one_bit_from(header.base_offset, self.next_offset.0, highest_own);
-        let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
-        if may_be_raised == may_be_lowered {
-            // Without compaction, the gap before this batch speaks against it.
-            return self.is_gapless().then_some(true);
+            max_own_base == self.next_offset.0 || is_one_bit_from(header.base_offset, self.next_offset.0, max_own_base);
+        let next_may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, max_next_base);
+        if may_be_raised != next_may_be_lowered {
+            return may_be_raised.then_some(this_was_raised);
         }
-        Some(may_be_raised)
+        // Without compaction, the gap before this batch speaks against it.
+        let either_is_wrong = Flaw { defect: Defect::Overlap, end: next_end, doubt: None };
+        Some(if self.is_gapless() { this_was_raised } else { either_is_wrong })
     }
 
-    /// Checks whether the last batch of the log was raised: a checkpoint is where it would end without the gap before
-    /// it.
-    fn raises_log_end(&self, header: &BatchHeader) -> bool {
+    /// Checks whether the log's last batch was raised: a checkpoint is where it would end without the gap before it.
+    fn is_last_batch_raised(&self, header: &BatchHeader) -> bool {
         let checkpoints = || self.segment.checkpoints.into_iter().flatten();
         let is_one_bit = differ_in_one_bit(header.base_offset.0, self.next_offset.0);
         let is_confirmed = checkpoints().any(|offset| offset == self.next_offset.plus(span(header)));
@@ -508,7 +580,6 @@ fn span(header: &BatchHeader) -> i64 {
     i64::from(header.last_offset_delta) + 1
 }
 
-/// Checks whether one flipped bit turns `stored` into an offset from `lowest` to `highest`.
 fn is_one_bit_from(stored: Offset, lowest: i64, highest: i64) -> bool {
     (0..64).any(|bit| (lowest..=highest).contains(&(stored.0 ^ (1 << bit))))
 }
@@ -526,69 +597,6 @@ pub fn valid_batches(mut segment: &[u8], base_offset: Offset) -> Vec<std::ops::R
         SegmentPart::Legacy { .. } | SegmentPart::Damaged(_) => None,
     });
     batches.collect()
-}
-
-/// Returns the epoch that the batch which ends at `end` should have; `None` if nothing contradicts its own. The
-/// checkpoint's epoch wins if it fits the neighbors and is confirmed. Otherwise only a dip or a spike, such as 5, 1, 5
-/// or 5, 9, 5, is wrong. The error has two epochs that fit equally well.
-fn right_epoch(
-    source: &mut impl SegmentSource,
-    segment: &SegmentContext,
-    floor: Floor,
-    header: &BatchHeader,
-    end: u64,
-) -> Option<Result<LeaderEpoch, [LeaderEpoch; 2]>> {
-    let stored = header.partition_leader_epoch;
-    let before = floor.epoch;
-    let entry = segment.epoch_at(header.base_offset);
-    let starts_here = entry.is_some_and(|entry| entry.start_offset >= floor.offset);
-    let listed = entry.map(|entry| entry.epoch);
-    if before == Some(stored) && (!starts_here || listed == before) {
-        return None;
-    }
-    let [after, third] = later_epochs(source, segment, end);
-    let fits = |epoch: LeaderEpoch| before.is_none_or(|b| b <= epoch) && after.is_none_or(|a| epoch <= a);
-    let is_one_bit = |epoch: &LeaderEpoch| (epoch.0 ^ stored.0).count_ones() == 1;
-    if let Some(listed) = listed.filter(|epoch| *epoch != stored && fits(*epoch)) {
-        let is_confirmed = starts_here || before == Some(listed) || after == Some(listed);
-        let is_next_epoch = i64::from(stored.0) == i64::from(listed.0) + 1;
-        // The checkpoint may lack a true epoch. Upgraded batches have none at all.
-        let is_unlisted = !segment.lists_epoch(stored)
-            && after.map_or(fits(stored) && (is_next_epoch || !is_one_bit(&listed)), |after| after == stored);
-        if is_confirmed && !is_unlisted {
-            return Some(Ok(listed));
-        }
-    }
-    let is_doubted = listed != Some(stored);
-    let is_dip = before.is_some_and(|b| stored < b && after.map_or(is_doubted, |a| a >= b));
-    let is_spike = after.is_some_and(|a| {
-        a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |third| third < stored)
-    });
-    let nearest = match (before, after) {
-        (Some(b), Some(a)) if a != b && is_one_bit(&a) == is_one_bit(&b) => Err([b, a]),
-        _ => Ok(after.filter(is_one_bit).or(before).or(after)?),
-    };
-    (is_dip || is_spike).then_some(nearest)
-}
-
-/// Returns the epochs of the two valid batches from `position`.
-fn later_epochs(
-    source: &mut impl SegmentSource,
-    segment: &SegmentContext,
-    mut position: u64,
-) -> [Option<LeaderEpoch>; 2] {
-    let mut epochs = [None; 2];
-    for epoch in &mut epochs {
-        if position == segment.len {
-            *epoch = segment.next_epoch;
-        }
-        let Some(header) = valid_at(source, position, segment.len) else {
-            break;
-        };
-        *epoch = Some(header.partition_leader_epoch);
-        position += header.size();
-    }
-    epochs
 }
 
 #[cfg(test)]

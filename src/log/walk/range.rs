@@ -5,7 +5,6 @@ use super::SegmentContext;
 use crate::format::record_batch::BatchHeader;
 use crate::terms::{LeaderEpoch, Offset};
 
-/// The next part of a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SegmentPart {
     /// A valid batch of magic 2.
@@ -27,7 +26,7 @@ pub(crate) enum Defect {
     /// The checksum is valid, and other files prove that the base offset is this one.
     Moved(Offset),
     /// The checksum is valid, but the base offset or the leader epoch is in doubt.
-    Unplaced,
+    Ambiguous,
     /// This batch overlaps the next valid one, and either base offset can be the wrong one. The range has both.
     Overlap,
     /// The checksum is valid, but the leader epoch should be this one.
@@ -48,8 +47,8 @@ pub(crate) enum RangeDoubt {
 }
 
 impl RangeDoubt {
-    /// Describes the readings, in lower case and without a final period.
-    pub(crate) fn readings(self) -> String {
+    /// Describes the two possible readings, in lower case and without a final period.
+    pub(crate) fn readings_text(self) -> String {
         match self {
             Self::Origin([first, last]) => format!(
                 "the intact batches with offsets {first} to {last} are either this partition's, or foreign data from \
@@ -83,7 +82,7 @@ pub(crate) struct DamagedRange {
     /// The leader epoch of the valid batch before the range.
     pub(crate) epoch_before: Option<LeaderEpoch>,
     /// The valid batch after the range, if this segment has one.
-    pub(crate) after: Option<BatchHeader>,
+    pub(crate) next_batch: Option<BatchHeader>,
     pub(crate) defect: Defect,
     /// Whether the search hit its limit, so that the range may contain valid batches.
     pub(crate) gave_up: bool,
@@ -91,18 +90,24 @@ pub(crate) struct DamagedRange {
     pub(crate) is_unreadable: bool,
     /// The position from which the range has batches that are not part of the log, or may not be.
     pub(crate) foreign_from: Option<u64>,
-    /// The last position in the range at which valid batches resume that may be this log's.
+    /// The last position in the range at which a series of intact batches begins that may be this log's. A repair looks
+    /// there, and at the start of the range, for batches to keep.
     pub(crate) last_intact: Option<u64>,
     pub(crate) doubt: Option<RangeDoubt>,
-    /// Whether nothing before the range shows compaction.
+    /// Whether no batch before the range shows compaction, by an offset gap or by fewer records than offsets.
     pub(crate) is_dense: bool,
-    /// For the producer of the range's first batch: the base offset minus the base sequence of its previous batch.
+    /// The base offset minus the base sequence of the previous batch of the producer that wrote the range's first
+    /// batch. That difference never falls within a producer epoch, so it limits how low the base offset can be.
     pub(crate) shift_before: Option<i64>,
 }
 
 impl DamagedRange {
     /// Returns a range without bytes for the offsets from `first_offset` that are missing at the end of a segment.
-    pub(crate) fn missing(segment: &SegmentContext, first_offset: Offset, epoch_before: Option<LeaderEpoch>) -> Self {
+    pub(crate) fn missing_end(
+        segment: &SegmentContext,
+        first_offset: Offset,
+        epoch_before: Option<LeaderEpoch>,
+    ) -> Self {
         Self {
             position: segment.len,
             first_offset,
@@ -118,13 +123,12 @@ impl DamagedRange {
         self.foreign_from.is_some_and(|start| start <= self.position)
     }
 
-    /// Returns the position after the range.
     pub(crate) fn end(&self) -> u64 {
         self.position + self.len
     }
 
     /// Returns what is left after the range's first batch; `None` if that is nothing.
-    pub(crate) fn after_first(&self, first: &BatchHeader) -> Option<Self> {
+    pub(crate) fn without_first_batch(&self, first: &BatchHeader) -> Option<Self> {
         let len = self.len.checked_sub(first.size()).filter(|len| *len > 0)?;
         Some(Self {
             position: self.position + first.size(),
@@ -136,7 +140,8 @@ impl DamagedRange {
         })
     }
 
-    /// Checks whether this is what any crash can leave: an invalid end of the log that was never checkpointed.
+    /// Checks whether this is what any crash can leave: an invalid end of the log after the checkpointed recovery point
+    /// and high watermark. A file that has foreign batches from its first byte on does not count.
     pub(crate) fn is_torn_tail(&self, segment: &SegmentContext) -> bool {
         let mut checkpoints = segment.checkpoints.into_iter().flatten();
         self.resume_offset.is_none()

@@ -2,31 +2,32 @@
 //!
 //! A valid checksum is not enough, because the value of a record can hold whole batches. A candidate must also fit the
 //! offsets and epochs around it, must not follow a length field that makes it a value, and must not be excluded by the
-//! *survey* (`OriginSurvey`), a pass that finds batches of other logs. A batch forged for this place can still pass.
+//! *survey* (`OriginSurvey`), a pass that finds batches of other logs. Batches that may belong to either log are
+//! *ambiguous*, and are excluded unless the operator keeps them. A batch forged for this place can still pass.
 
 use std::ops::Range;
 
-use super::origin::{ExcludedBytes, OriginSurvey, Origins};
-use super::source::{SegmentSource, fits, header_at, legacy_at, valid_at};
-use super::{DamagedRange, RangeDoubt, SegmentContext};
+use super::origin::{ExcludedBytes, OriginSurvey, SurveyResult};
+use super::source::{SegmentSource, batch_fits, header_at, legacy_at, valid_header_at};
+use super::{DamagedRange, RangeDoubt, SegmentContext, span};
 use crate::format::Cursor;
 use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::terms::{LeaderEpoch, Offset};
 
 /// How many bytes are searched for a magic byte at once.
-const CHUNK: u64 = 32 << 10;
+const SEARCH_WINDOW: u64 = 32 << 10;
 /// A run of valid batches of this many bytes counts as part of the log.
 const LONG_RUN: u64 = 8 << 20;
 /// How many runs that end in damage are compared with each other.
-const MAX_RUNS: usize = 8;
+const MAX_COMPARED_RUNS: usize = 8;
 const MAX_VARINT_LEN: u64 = 5;
 /// How many bytes after damage are searched for a message of magic 0 or 1.
-const LEGACY_SEARCH: u64 = 4 << 20;
+const LEGACY_SEARCH_BYTES: u64 = 4 << 20;
 
 /// The lowest offset and epoch that the next batch can have.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Floor {
+pub(super) struct NextBatchFloor {
     pub(super) offset: Offset,
     pub(super) epoch: Option<LeaderEpoch>,
 }
@@ -44,19 +45,19 @@ struct FollowedRun {
     is_anchored: bool,
 }
 
-/// The searches in one segment.
 #[derive(Debug)]
 pub(super) struct BatchSearch<'a> {
     segment: &'a SegmentContext,
-    /// How many more bytes may be checksummed for candidates. The limit keeps the search linear; `None` once it is hit.
+    /// How many more bytes may be checksummed for candidates, or `None` once they are used up. It starts at a multiple
+    /// of the segment's length, so that the search stays linear however many false candidates there are.
     budget: Option<u64>,
     /// `None` until the rest of the segment is surveyed.
-    origins: Option<Origins>,
+    origins: Option<SurveyResult>,
 }
 
 impl<'a> BatchSearch<'a> {
     pub(super) fn new(segment: &'a SegmentContext) -> Self {
-        let budget = segment.len.saturating_mul(3 * MAX_RUNS as u64);
+        let budget = segment.len.saturating_mul(3 * MAX_COMPARED_RUNS as u64);
         Self { segment, budget: Some(budget.saturating_add(8 << 20)), origins: None }
     }
 
@@ -88,14 +89,14 @@ impl<'a> BatchSearch<'a> {
 
     /// Returns each position in `range` at which valid batches resume that may be this log's.
     pub(super) fn intact_starts(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
-        let all = self.origins.as_ref().map_or(&[][..], |origins| &origins.starts);
+        let all = self.origins.as_ref().map_or(&[][..], |origins| &origins.run_starts);
         let later = all.iter().skip(all.partition_point(|start| *start < range.start));
         later.copied().take_while(move |start| *start < range.end)
     }
 
     /// Returns the doubts about the ambiguous runs that the operator has chosen to keep.
-    pub(super) fn kept(&self) -> impl Iterator<Item = RangeDoubt> {
-        let runs = self.origins.iter().flat_map(|origins| &origins.kept);
+    pub(super) fn kept_doubts(&self) -> impl Iterator<Item = RangeDoubt> {
+        let runs = self.origins.iter().flat_map(|origins| &origins.kept_runs);
         runs.copied().map(RangeDoubt::Origin)
     }
 
@@ -108,23 +109,24 @@ impl<'a> BatchSearch<'a> {
         &mut self,
         source: &mut impl SegmentSource,
         position: u64,
-        floor: Floor,
+        floor: NextBatchFloor,
     ) -> Option<(u64, BatchHeader)> {
         let len = self.segment.len;
-        let header = header_at(source, position).filter(|header| fits(header, position, len));
+        let header = header_at(source, position).filter(|header| batch_fits(header, position, len));
         let end = header.map(|header| position + header.size());
         if let (Some(header), Some(end)) = (header, end) {
             // A wrong length can point at a later batch, which then has another offset.
-            let expected = floor.offset.plus(super::span(&header));
+            let expected = floor.offset.plus(span(&header));
+            // The invalid batch fills the file and leads exactly to the next segment, so no batch follows it.
             if end == len && self.segment.next_base == Some(expected) {
                 return None;
             }
             let next = header_at(source, end).filter(|next| next.base_offset == expected);
-            if let Some(next) = next.filter(|next| self.is_candidate(source, end, next, floor)) {
+            if let Some(next) = next.filter(|next| self.is_valid_candidate(source, end, next, floor)) {
                 return Some((end, next));
             }
         }
-        self.find(source, position + 1, end, floor)
+        self.find_batch(source, position + 1, end, floor)
     }
 
     /// Returns the first batch from `position`, which is known to be the end of a batch.
@@ -132,36 +134,38 @@ impl<'a> BatchSearch<'a> {
         &mut self,
         source: &mut impl SegmentSource,
         position: u64,
-        floor: Floor,
+        floor: NextBatchFloor,
     ) -> Option<(u64, BatchHeader)> {
-        self.find(source, position, Some(position), floor)
+        self.find_batch(source, position, Some(position), floor)
     }
 
-    /// Returns the start of the first run whose offsets no later run contradicts.
-    fn find(
+    /// Returns the first batch of the first run whose offsets no later run contradicts.
+    fn find_batch(
         &mut self,
         source: &mut impl SegmentSource,
         mut position: u64,
         boundary: Option<u64>,
-        floor: Floor,
+        floor: NextBatchFloor,
     ) -> Option<(u64, BatchHeader)> {
         let mut runs: Vec<FollowedRun> = Vec::new();
-        while runs.len() < MAX_RUNS && runs.last().is_none_or(|run| !run.is_anchored) {
+        while runs.len() < MAX_COMPARED_RUNS && runs.last().is_none_or(|run| !run.is_anchored) {
             let Some(run) = self.next_run(source, position, boundary, floor) else {
                 break;
             };
             position = run.end;
             runs.push(run);
         }
-        let first = runs.into_iter().rev().reduce(|later, run| {
-            // Prefer the earlier run unless it overlaps the later one. Also prefer it if the overlap may come from a
-            // damaged base offset in the later run's first batch, which `BatchWalk` then judges.
-            let is_lowered = run.end == later.position
+        let first = runs.into_iter().rev().reduce(|later, earlier| {
+            // Prefer the earlier run unless its offsets overlap the later one's. Also prefer it if damage may only have
+            // lowered the base offset of the later run's first batch, which no checksum covers. The signs are that the
+            // runs touch, that no batch continues that batch's offsets, and that the earlier run has several batches or
+            // is continued by the later run's second one. The caller then judges the lowered batch.
+            let later_is_lowered = earlier.end == later.position
                 && later.contiguous_end == later.first.next_offset()
-                && (run.end > run.position + run.first.size()
+                && (earlier.end > earlier.position + earlier.first.size()
                     || header_at(source, later.position + later.first.size())
-                        .is_some_and(|next| next.base_offset == run.contiguous_end.plus(super::span(&later.first))));
-            if run.contiguous_end <= later.first.base_offset || is_lowered { run } else { later }
+                        .is_some_and(|second| second.base_offset == earlier.contiguous_end.plus(span(&later.first))));
+            if earlier.contiguous_end <= later.first.base_offset || later_is_lowered { earlier } else { later }
         });
         first.map(|run| (run.position, run.first))
     }
@@ -173,17 +177,17 @@ impl<'a> BatchSearch<'a> {
         source: &mut impl SegmentSource,
         mut position: u64,
         boundary: Option<u64>,
-        floor: Floor,
+        floor: NextBatchFloor,
     ) -> Option<FollowedRun> {
         while !self.gave_up() {
             let is_plausible = |at, header: &BatchHeader| self.is_plausible(at, header, floor);
             let (found, header) = next_header(source, position, self.segment.len, is_plausible)?;
             position = found + 1;
-            if !self.is_candidate(source, found, &header, floor) {
+            if !self.is_valid_candidate(source, found, &header, floor) {
                 continue;
             }
             let value_lens = if boundary == Some(found) { Vec::new() } else { lengths_before(source, found) };
-            match self.follow(source, found, header, &value_lens) {
+            match self.follow_run(source, found, header, &value_lens) {
                 Ok(run) if self.has_right_epoch(&run, floor) => return Some(run),
                 Ok(_) => position = found + header.size(),
                 Err(value_end) => position = value_end,
@@ -192,30 +196,30 @@ impl<'a> BatchSearch<'a> {
         None
     }
 
-    fn is_plausible(&self, position: u64, header: &BatchHeader, floor: Floor) -> bool {
+    fn is_plausible(&self, position: u64, header: &BatchHeader, floor: NextBatchFloor) -> bool {
         header.base_offset >= floor.offset
             && self.segment.can_hold(header)
-            && fits(header, position, self.segment.len)
-            && (0..=super::span(header)).contains(&i64::from(header.records_count))
+            && batch_fits(header, position, self.segment.len)
+            && (0..=span(header)).contains(&i64::from(header.records_count))
             && !self.is_excluded(position)
     }
 
-    fn is_candidate(
+    fn is_valid_candidate(
         &mut self,
         source: &mut impl SegmentSource,
         position: u64,
         header: &BatchHeader,
-        floor: Floor,
+        floor: NextBatchFloor,
     ) -> bool {
         if !self.is_plausible(position, header, floor) {
             return false;
         }
         self.budget = self.budget.and_then(|budget| budget.checked_sub(header.size()));
-        !self.gave_up() && valid_at(source, position, self.segment.len).is_some()
+        !self.gave_up() && valid_header_at(source, position, self.segment.len).is_some()
     }
 
     /// Follows the run that starts with `first`. If it is a value of one of `value_lens` bytes, the error is its end.
-    fn follow(
+    fn follow_run(
         &mut self,
         source: &mut impl SegmentSource,
         position: u64,
@@ -224,10 +228,10 @@ impl<'a> BatchSearch<'a> {
     ) -> Result<FollowedRun, u64> {
         let mut run =
             FollowedRun { position, first, end: position, contiguous_end: first.base_offset, is_anchored: true };
-        let longest = value_lens.iter().copied().fold(LONG_RUN, u64::max);
+        let anchoring_len = value_lens.iter().copied().fold(LONG_RUN, u64::max);
         let mut header = first;
         loop {
-            let is_indexed = self.segment.indexes(run.end, &header);
+            let is_indexed = self.segment.has_index_entry(run.end, &header);
             let is_first = run.end == position;
             run.end += header.size();
             if header.base_offset == run.contiguous_end {
@@ -236,35 +240,36 @@ impl<'a> BatchSearch<'a> {
             if is_indexed {
                 return Ok(run);
             }
-            let floor = Floor { offset: header.next_offset(), epoch: None };
+            let floor = NextBatchFloor { offset: header.next_offset(), epoch: None };
             let next = header_at(source, run.end).filter(|next| {
                 next.partition_leader_epoch >= header.partition_leader_epoch
-                    && self.is_candidate(source, run.end, next, floor)
+                    && self.is_valid_candidate(source, run.end, next, floor)
             });
             // The bytes before a run can spell its length by chance, so a run that continues is not a value.
             let continues = !is_first && next.is_some_and(|next| next.base_offset == floor.offset);
             if value_lens.contains(&(run.end - position)) && !continues {
                 return Err(run.end);
             }
-            match next {
-                _ if run.end == self.segment.len || run.end - position > longest => return Ok(run),
-                Some(next) => header = next,
-                None => {
-                    run.is_anchored = false;
-                    return Ok(run);
-                }
+            if run.end == self.segment.len || run.end - position > anchoring_len {
+                return Ok(run);
             }
+            let Some(next) = next else {
+                return Ok(FollowedRun { is_anchored: false, ..run });
+            };
+            header = next;
         }
     }
 
-    /// Compares a run with `leader-epoch-checkpoint`. That file can lack true epochs, so stronger evidence overrules it.
-    fn has_right_epoch(&self, run: &FollowedRun, floor: Floor) -> bool {
+    /// Checks a run's epoch against `leader-epoch-checkpoint`, or against `floor` if the file has no entry for it. The
+    /// file can lack true epochs, so an index entry overrules it. So does an anchored run of several batches, if its
+    /// epoch is that of `floor` or is missing from the file.
+    fn has_right_epoch(&self, run: &FollowedRun, floor: NextBatchFloor) -> bool {
         let epoch = run.first.partition_leader_epoch;
         let listed = self.segment.epoch_at(run.first.base_offset);
-        let is_several = run.end > run.position + run.first.size();
-        let is_proven = run.is_anchored && is_several;
+        let has_several_batches = run.end > run.position + run.first.size();
+        let is_proven = run.is_anchored && has_several_batches;
         listed.map_or(floor.epoch.is_none_or(|lowest| lowest <= epoch), |entry| entry.epoch == epoch)
-            || self.segment.indexes(run.position, &run.first)
+            || self.segment.has_index_entry(run.position, &run.first)
             || is_proven && (floor.epoch == Some(epoch) || !self.segment.lists_epoch(epoch))
     }
 }
@@ -277,7 +282,7 @@ pub(super) fn next_header(
     is_plausible: impl Fn(u64, &BatchHeader) -> bool,
 ) -> Option<(u64, BatchHeader)> {
     loop {
-        let bytes = source.read(position, len.checked_sub(position)?.min(CHUNK));
+        let bytes = source.read(position, len.checked_sub(position)?.min(SEARCH_WINDOW));
         let starts = bytes.len().checked_sub(HEADER_LEN)? + 1;
         let magics = bytes.get(HEADER_UP_TO_MAGIC - 1..)?.get(..starts)?;
         let found = memchr::memchr_iter(MAGIC.cast_unsigned(), magics).find_map(|at| {
@@ -294,8 +299,9 @@ pub(super) fn next_header(
 
 /// Returns the position and the offset of the first message of magic 0 or 1 within a damaged range.
 ///
-/// A compressed message can show the messages inside it. So a candidate must lead to a message with a higher offset, or
-/// to the end of the range.
+/// A compressed message can show the messages inside it. So a candidate must not follow a 4-byte length that makes it a
+/// value. It must also start where the damaged message claims to end, or lead to a higher offset or to the end of the
+/// range. As in `BatchSearch`, a `budget` limits the bytes that are checksummed.
 pub(super) fn next_legacy(
     source: &mut impl SegmentSource,
     segment: &SegmentContext,
@@ -303,29 +309,29 @@ pub(super) fn next_legacy(
 ) -> Option<(u64, Offset)> {
     let offsets = range.first_offset..range.resume_offset.unwrap_or(Offset(i64::MAX));
     let end = range.end();
-    let mut budget = LEGACY_SEARCH * 16;
-    let claimed = header_at(source, range.position).map(|header| range.position + header.size());
-    let searched = range.position + 1..end.min(range.position + LEGACY_SEARCH);
-    claimed.into_iter().chain(searched).find_map(|at| {
-        let mut start = Cursor::new(source.read(at, HEADER_UP_TO_MAGIC as u64));
-        let offset = Offset(start.i64().ok()?);
-        let size = start.i32().ok()?;
+    let mut budget = LEGACY_SEARCH_BYTES * 16;
+    let declared_end = header_at(source, range.position).map(|header| range.position + header.size());
+    let searched = range.position + 1..end.min(range.position + LEGACY_SEARCH_BYTES);
+    declared_end.into_iter().chain(searched).find_map(|position| {
+        let mut cursor = Cursor::new(source.read(position, HEADER_UP_TO_MAGIC as u64));
+        let offset = Offset(cursor.i64().ok()?);
+        let size = cursor.i32().ok()?;
         let is_near = offset.0.saturating_sub(segment.base_offset.0) <= i64::from(i32::MAX);
-        let size = u64::try_from(size).ok().filter(|size| *size > 0 && at + size < end)?;
-        if !offsets.contains(&offset) || !is_near || !matches!(start.rest(), [_, _, _, _, 0 | 1]) {
+        let size = u64::try_from(size).ok().filter(|size| *size > 0 && position + size < end)?;
+        if !offsets.contains(&offset) || !is_near || !matches!(cursor.rest(), [_, _, _, _, 0 | 1]) {
             return None;
         }
         budget = budget.checked_sub(size)?;
-        let (size, _) = legacy_at(source, at, end)?;
-        let is_followed = at + size == end
-            || Some(at) == claimed
-            || legacy_at(source, at + size, end).is_some_and(|(_, next)| next > offset);
-        let is_value = source.read(at.saturating_sub(4), 4) == u32::try_from(size).ok()?.to_be_bytes();
-        (is_followed && !is_value).then_some((at, offset))
+        let (size, _) = legacy_at(source, position, end)?;
+        let is_followed = position + size == end
+            || Some(position) == declared_end
+            || legacy_at(source, position + size, end).is_some_and(|(_, next)| next > offset);
+        let is_value = source.read(position.saturating_sub(4), 4) == u32::try_from(size).ok()?.to_be_bytes();
+        (is_followed && !is_value).then_some((position, offset))
     })
 }
 
-/// Returns the value of each varint that can end at `position`.
+/// Returns the value of each varint that can end at `position`. A record's value has its length there.
 pub(super) fn lengths_before(source: &mut impl SegmentSource, position: u64) -> Vec<u64> {
     let count = position.min(MAX_VARINT_LEN);
     let bytes = source.read(position - count, count);

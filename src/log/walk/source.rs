@@ -11,10 +11,10 @@ use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC};
 use crate::terms::{Offset, limits};
 
 /// Larger batches are checksummed in pieces, so that a corrupt length is never allocated.
-const PIECE: u64 = 128 << 10;
+const CHECKSUM_PIECE_BYTES: u64 = 128 << 10;
 
 /// The most bytes that the varints at the start of a record have.
-const RECORD_START: u64 = 26;
+const MAX_RECORD_PREFIX: u64 = 26;
 
 /// The bytes of one segment. A source that can fail keeps its error for its owner, and returns no bytes from then on.
 pub(crate) trait SegmentSource {
@@ -44,20 +44,19 @@ impl SegmentSource for &[u8] {
 
 /// Returns the unchecked header at `position`.
 pub(crate) fn header_at(source: &mut impl SegmentSource, position: u64) -> Option<BatchHeader> {
-    let known = source.remembered(position);
-    known.or_else(|| BatchHeader::decode(source.read(position, HEADER_LEN as u64)))
+    let cached = source.remembered(position);
+    cached.or_else(|| BatchHeader::decode(source.read(position, HEADER_LEN as u64)))
 }
 
 /// Checks whether the batch at `position` is at least a header, and ends at or before `limit`.
-pub(super) fn fits(header: &BatchHeader, position: u64, limit: u64) -> bool {
+pub(super) fn batch_fits(header: &BatchHeader, position: u64, limit: u64) -> bool {
     (HEADER_LEN as u64..=limit.saturating_sub(position)).contains(&header.size())
 }
 
-/// Continues `crc` with the bytes of `range`.
 pub(super) fn crc_of(source: &mut impl SegmentSource, mut crc: u32, range: Range<u64>) -> u32 {
     let mut position = range.start;
     while position < range.end {
-        let len = (range.end - position).min(PIECE);
+        let len = (range.end - position).min(CHECKSUM_PIECE_BYTES);
         crc = crc32c_append(crc, source.read(position, len));
         position += len;
     }
@@ -65,15 +64,15 @@ pub(super) fn crc_of(source: &mut impl SegmentSource, mut crc: u32, range: Range
 }
 
 /// Returns the header of the batch at `position` if it has magic 2, ends at or before `limit` and matches its checksum.
-pub(crate) fn valid_at(source: &mut impl SegmentSource, position: u64, limit: u64) -> Option<BatchHeader> {
+pub(crate) fn valid_header_at(source: &mut impl SegmentSource, position: u64, limit: u64) -> Option<BatchHeader> {
     if let Some(header) = source.remembered(position) {
-        return fits(&header, position, limit).then_some(header);
+        return batch_fits(&header, position, limit).then_some(header);
     }
     let header = header_at(source, position)?;
     let covered = position + CHECKED_FROM as u64..position + header.size();
     let is_valid = header.magic == MAGIC
         && header.last_offset_delta >= 0
-        && fits(&header, position, limit)
+        && batch_fits(&header, position, limit)
         && crc_of(source, 0, covered) == header.crc;
     if is_valid {
         source.remember(position, &header);
@@ -83,6 +82,7 @@ pub(crate) fn valid_at(source: &mut impl SegmentSource, position: u64, limit: u6
 
 /// Returns the size and the last offset of a valid message of magic 0 or 1 at `position`.
 pub(super) fn legacy_at(source: &mut impl SegmentSource, position: u64, limit: u64) -> Option<(u64, Offset)> {
+    // Only batches of magic 2 are remembered.
     if source.remembered(position).is_some() {
         return None;
     }
@@ -117,13 +117,13 @@ fn record_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader)
         -1 => Some(0),
         len => u64::try_from(len).ok(),
     };
-    let mut cursor = Cursor::new(source.read(start, RECORD_START));
+    let mut cursor = Cursor::new(source.read(start, MAX_RECORD_PREFIX));
     let end = u64::try_from(cursor.varint().ok()?).ok()? + start + cursor.position() as u64;
     let attributes = cursor.i8().ok()?;
-    let _ = cursor.varlong().ok()?;
-    let is_inside = (0..=header.last_offset_delta).contains(&cursor.varint().ok()?);
+    let _timestamp_delta = cursor.varlong().ok()?;
+    let has_valid_offset = (0..=header.last_offset_delta).contains(&cursor.varint().ok()?);
     let key_end = field_len(&mut cursor)? + start + cursor.position() as u64;
-    let mut cursor = Cursor::new(source.read(key_end, RECORD_START));
+    let mut cursor = Cursor::new(source.read(key_end, MAX_RECORD_PREFIX));
     let value_end = field_len(&mut cursor)? + key_end + cursor.position() as u64;
-    (attributes == 0 && is_inside && value_end < end).then_some(end)
+    (attributes == 0 && has_valid_offset && value_end < end).then_some(end)
 }

@@ -11,36 +11,35 @@ use crate::terms::limits;
 /// The file in which `kafka-storage.sh format` stores the initial feature levels, up to Kafka 4.3.
 pub(crate) const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 
-/// What Kafka reads from `bootstrap.checkpoint`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BootstrapContents {
-    /// Kafka can read the file.
     Readable {
         metadata_version: i16,
         /// The position of the first batch whose checksum is wrong.
         corrupt_at: Option<u64>,
     },
     /// Kafka cannot parse the batch at this position.
-    Malformed { position: u64 },
-    /// No record sets `metadata.version`.
+    Malformed {
+        position: u64,
+    },
     NoMetadataVersion,
     /// A record sets a feature of another distribution, whose rules for this file are unknown.
-    OfVendor,
+    HasVendorFeature,
 }
 
 #[derive(Default)]
-struct Found {
+struct BootstrapFeatures {
     metadata_version: Option<i16>,
     has_vendor_feature: bool,
 }
 
 pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
-    let mut found = Found::default();
-    let contents = read_batches(bytes, &mut found);
-    if found.has_vendor_feature { BootstrapContents::OfVendor } else { contents }
+    let mut features = BootstrapFeatures::default();
+    let contents = read_batches(bytes, &mut features);
+    if features.has_vendor_feature { BootstrapContents::HasVendorFeature } else { contents }
 }
 
-fn read_batches(bytes: &[u8], found: &mut Found) -> BootstrapContents {
+fn read_batches(bytes: &[u8], features: &mut BootstrapFeatures) -> BootstrapContents {
     let mut corrupt_at = None;
     let mut rest = bytes;
     loop {
@@ -51,25 +50,25 @@ fn read_batches(bytes: &[u8], found: &mut Found) -> BootstrapContents {
             Ok(frame) if !frame.is_legacy() => {}
             _ => return malformed,
         }
-        let Ok((batch, after)) = UncheckedBatch::split_first(rest) else {
+        let Ok((batch, remainder)) = UncheckedBatch::split_first(rest) else {
             return malformed;
         };
-        let payload = rest.get(HEADER_LEN..rest.len() - after.len());
-        if read_batch(&batch, payload.unwrap_or_default(), found).is_none() {
+        let payload = rest.get(HEADER_LEN..rest.len() - remainder.len());
+        if read_batch(&batch, payload.unwrap_or_default(), features).is_none() {
             return malformed;
         }
         if batch.check_crc().is_err() {
             corrupt_at.get_or_insert(position);
         }
-        rest = after;
+        rest = remainder;
     }
-    found.metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| {
+    features.metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| {
         BootstrapContents::Readable { metadata_version, corrupt_at }
     })
 }
 
 /// Decodes each record of a batch. Returns `None` if one is malformed.
-fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], found: &mut Found) -> Option<()> {
+fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], features: &mut BootstrapFeatures) -> Option<()> {
     let header = batch.header();
     let plain = plain_records(header, payload, limits::BOOTSTRAP_CHECKPOINT.len()).ok()?;
     for record in Records::new(header, &plain) {
@@ -82,9 +81,9 @@ fn read_batch(batch: &UncheckedBatch<'_>, payload: &[u8], found: &mut Found) -> 
         }
         match MetadataRecord::decode(record.value?).ok()? {
             MetadataRecord::FeatureLevel { name, level } if name == METADATA_VERSION => {
-                found.metadata_version = Some(level);
+                features.metadata_version = Some(level);
             }
-            MetadataRecord::FeatureLevel { name, .. } => found.has_vendor_feature |= is_vendor_feature(&name),
+            MetadataRecord::FeatureLevel { name, .. } => features.has_vendor_feature |= is_vendor_feature(&name),
             MetadataRecord::Other(kind) if kind.is_unknown() => return None,
             _ => {}
         }

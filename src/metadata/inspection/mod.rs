@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use self::walk::{WalkItem, walk};
 use super::release_support::is_known_record;
-use super::replay::{NewLimit, ReplayEvent, ReplayFault};
-use super::{FoldedDir, ImageFold, MetadataImage, features};
+use super::replay::{LoweredLimit, ReplayEvent, ReplayFault};
+use super::{FoldedMetadata, ImageFold, MetadataImage, feature_levels};
 use crate::format::control_record::ControlType;
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::metadata_record::Voter;
@@ -29,9 +29,9 @@ use crate::format::record_batch::{Batch, MAGIC};
 use crate::terms::{LeaderEpoch, Offset, Order, Timestamp, Uuid};
 
 pub(crate) use bootstrap::{BOOTSTRAP_FILE, BootstrapContents, inspect_bootstrap};
-pub(crate) use readable::{CreatedTwice, LogEnd, ReadableRecords, read_from};
-pub(crate) use state::{AccessKind, feature_values};
-pub(crate) use walk::{BadBytes, BadKind};
+pub(crate) use readable::{LogEnd, ReadableRecords, TopicCreatedTwice, read_in_memory};
+pub(crate) use state::{AccessKind, encode_feature_levels};
+pub(crate) use walk::{BadBytes, BadBytesKind};
 
 /// The most snapshots that are tried in place of a damaged one. Each try reads the whole log.
 const MAX_FALLBACKS: usize = 3;
@@ -50,7 +50,7 @@ pub(crate) struct BatchLocation {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MetadataLogDamage {
     /// Where the range begins. The offset follows from the batches before it.
-    pub(crate) place: BatchLocation,
+    pub(crate) location: BatchLocation,
     /// The first offset after the range, or `None` if nothing valid follows.
     pub(crate) next_offset: Option<Offset>,
     pub(crate) kind: MetadataLogDamageKind,
@@ -60,6 +60,7 @@ pub(crate) struct MetadataLogDamage {
 pub(crate) enum MetadataLogDamageKind {
     /// The bytes are not a valid batch, so Kafka's recovery truncates here.
     Bytes(BadBytes),
+    /// Offsets are missing between two batches or segments.
     Gap,
     /// The last segment is empty, and offsets are missing before it.
     GapAtEnd,
@@ -82,9 +83,8 @@ pub(crate) enum MetadataLogDamageKind {
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct MetadataTruncation {
     /// The index of the cause in [`LogInspection::damage`].
-    pub(crate) cause: usize,
-    /// The number of later segments that Kafka deletes.
-    pub(crate) later_segments: usize,
+    pub(crate) damage_index: usize,
+    pub(crate) later_segment_count: usize,
     /// Whether no valid batch follows the cause.
     pub(crate) is_at_end: bool,
     /// The number of valid records that are removed, are not in the snapshot, and are not no-ops.
@@ -114,12 +114,11 @@ pub(crate) struct ReplayedMetadata {
     pub(crate) has_topics: bool,
     /// The voters of a dynamic quorum.
     pub(crate) voters: Option<Vec<Voter>>,
-    /// The ids of the registered brokers.
     pub(crate) brokers: Vec<i32>,
     /// The first producer id that no broker has been given.
     pub(crate) next_producer_id: i64,
     /// The retention limits that were set after the snapshot, oldest first.
-    pub(crate) new_limits: Vec<(Timestamp, NewLimit)>,
+    pub(crate) lowered_limits: Vec<(Timestamp, LoweredLimit)>,
     /// The topics that were deleted after the snapshot.
     pub(crate) deleted_topics: BTreeMap<Uuid, String>,
     /// The image that Kafka ends up with. It is kept only if the log is not intact.
@@ -156,11 +155,11 @@ pub(crate) enum SnapshotFault {
     Empty,
     NoHeader,
     /// A batch is invalid, and Kafka fails on it.
-    Corrupt(BadKind),
+    Corrupt(BadBytesKind),
     /// The records end before the footer. Kafka loads those that are there and reports no error.
     Incomplete,
     /// Only the footer is cut short, or stray bytes follow it. Kafka loads every record.
-    RaggedEnd,
+    OnlyEndDamaged,
 }
 
 /// The first fault of a snapshot.
@@ -182,7 +181,6 @@ pub(crate) struct LogInspection {
     pub(crate) snapshots_to_remove: Option<usize>,
     /// The damaged ranges of the log, in order.
     pub(crate) damage: Vec<MetadataLogDamage>,
-    /// Whether the log has too many damaged ranges to list them all.
     pub(crate) has_more_damage: bool,
     pub(crate) truncation: Option<MetadataTruncation>,
     /// The batch that begins at the end offset of the newest snapshot.
@@ -203,12 +201,12 @@ impl LogInspection {
     }
 
     /// Returns whether the newest snapshot covers all offsets of `damage`.
-    pub(crate) fn is_covered(&self, damage: &MetadataLogDamage) -> bool {
+    pub(crate) fn is_covered_by_snapshot(&self, damage: &MetadataLogDamage) -> bool {
         damage.next_offset.is_some_and(|next| next <= self.snapshot_end())
     }
 
     /// Returns the first segment if it begins after the end of the newest snapshot.
-    pub(crate) fn start_without_snapshot(&self) -> Option<&MetadataSegmentFile> {
+    pub(crate) fn first_segment_after_gap(&self) -> Option<&MetadataSegmentFile> {
         self.segments.first().filter(|first| first.base_offset > self.snapshot_end())
     }
 
@@ -217,24 +215,31 @@ impl LogInspection {
         self.loads_all_up_to(Offset::ZERO) && self.file_beyond_end.is_none()
     }
 
+    /// Returns whether the log goes on after the newest snapshot, but with an older epoch. That is left by a follower
+    /// that stopped between downloading a snapshot and emptying its log. Kafka empties such a log at startup.
+    fn has_outdated_log(&self) -> bool {
+        let (Some(newest), Some((epoch, _))) = (self.snapshots.last(), &self.highest_epoch) else { return false };
+        self.truncation.is_none() && *epoch < newest.epoch && self.end_offset > newest.end_offset
+    }
+
     fn is_intact(&self) -> bool {
         self.snapshot_damage.is_none()
             && self.damage.is_empty()
-            && self.start_without_snapshot().is_none()
+            && self.first_segment_after_gap().is_none()
             && self.replayed.fault.is_none()
     }
 
     /// Returns whether Kafka loads every change up to `end_offset` and after it.
     fn loads_all_up_to(&self, end_offset: Offset) -> bool {
         let is_harmless = |damage: &MetadataLogDamage| match damage.kind {
-            MetadataLogDamageKind::Gap => self.is_covered(damage),
-            MetadataLogDamageKind::Bytes(bad) => bad.kind == BadKind::Incomplete && damage.next_offset.is_none(),
+            MetadataLogDamageKind::Gap => self.is_covered_by_snapshot(damage),
+            MetadataLogDamageKind::Bytes(bad) => bad.kind == BadBytesKind::Incomplete && damage.next_offset.is_none(),
             _ => false,
         };
         self.snapshot_damage.is_none()
             && self.damage.iter().all(is_harmless)
             && !self.has_more_damage
-            && self.start_without_snapshot().is_none()
+            && self.first_segment_after_gap().is_none()
             && self.replayed.fault.is_none()
             && self.end_offset >= end_offset
     }
@@ -242,23 +247,23 @@ impl LogInspection {
 
 /// Inspects a metadata log whose regular files have these names and sizes.
 ///
-/// `read` returns the bytes of a file from a position on, as many as requested unless the file
-/// ends. An intact log is read once, and the second result is then what
-/// [`fold_dir`](super::fold_dir) would return.
-pub(crate) fn inspect<E>(
+/// `read` returns the bytes of a file from a position on, as many as requested unless the file ends. An intact log is
+/// read once, and the second result is then what [`fold_metadata_dir`](super::fold_metadata_dir) would return.
+pub(crate) fn inspect_metadata_log<E>(
     names_and_sizes: &[(String, u64)],
     mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
-) -> Result<(LogInspection, Option<FoldedDir>), E> {
-    let mut files = MetadataLogFiles::sort(names_and_sizes);
+) -> Result<(LogInspection, Option<FoldedMetadata>), E> {
+    let mut files = MetadataLogFiles::classify(names_and_sizes);
     let (mut inspection, folded) = inspect_files(&files, &mut read)?;
     if inspection.snapshot_damage.is_some() {
+        // Find out whether removing the newest snapshots would let Kafka load everything from an older one.
         for count in 1..=files.snapshots.len().min(MAX_FALLBACKS) {
             files.snapshots.pop();
-            let (without, _) = inspect_files(&files, &mut read)?;
-            if without.loads_all_up_to(inspection.snapshot_end()) {
+            let (without_newest, _) = inspect_files(&files, &mut read)?;
+            if without_newest.loads_all_up_to(inspection.snapshot_end()) {
                 inspection.snapshots_to_remove = Some(count);
             }
-            if without.snapshot_damage.is_none() {
+            if without_newest.snapshot_damage.is_none() {
                 break;
             }
         }
@@ -266,41 +271,35 @@ pub(crate) fn inspect<E>(
     Ok((inspection, folded))
 }
 
-/// Inspects the log as Kafka would load it from the newest snapshot in `files`. Only an intact log gives a `FoldedDir`.
+/// Inspects the log as Kafka would load it from the newest snapshot in `files`. Only an intact log gives a `FoldedMetadata`.
 fn inspect_files<E>(
     files: &MetadataLogFiles,
     read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
-) -> Result<(LogInspection, Option<FoldedDir>), E> {
+) -> Result<(LogInspection, Option<FoldedMetadata>), E> {
     let mut inspection = LogInspection {
         segments: files.segments.clone(),
         snapshots: files.snapshots.clone(),
         ..LogInspection::default()
     };
     let newest = files.snapshots.last();
-    let mut loader = Loader { fold: ImageFold::traced(), replayed: ReplayedMetadata::default() };
+    let mut loader = MetadataLoader { fold: ImageFold::with_trace(), replayed: ReplayedMetadata::default() };
     if let Some(newest) = newest {
         inspection.snapshot_damage = load_snapshot(newest, &mut loader, read)?;
     }
     segments::scan(&files.segments, &mut inspection, &mut loader, read)?;
-    if let (Some(newest), Some((epoch, _))) = (newest, &inspection.highest_epoch)
-        && inspection.truncation.is_none()
-        && *epoch < newest.epoch
-        && inspection.end_offset > newest.end_offset
-    {
-        // A follower stopped between downloading a snapshot and emptying its outdated log. Kafka
-        // empties that log at startup.
+    if inspection.has_outdated_log() {
         let without_log = MetadataLogFiles { snapshots: files.snapshots.clone(), ..MetadataLogFiles::default() };
         return inspect_files(&without_log, read);
     }
-    inspection.file_beyond_end = files.beyond(inspection.end_offset);
+    inspection.file_beyond_end = files.file_beyond(inspection.end_offset);
     let (replayed, fold) = loader.finish();
     inspection.replayed = replayed;
     let is_empty = newest.is_none() && files.segments.is_empty();
     if is_empty || !inspection.is_intact() || inspection.replayed.has_unknown_records() {
-        inspection.replayed.image = Some(fold.finish());
+        inspection.replayed.image = Some(fold.into_image());
         return Ok((inspection, None));
     }
-    let folded = FoldedDir::of(fold, newest.map(|newest| newest.name.clone()), Vec::new());
+    let folded = FoldedMetadata::from_fold(fold, newest.map(|newest| newest.name.clone()), Vec::new());
     Ok((inspection, Some(folded)))
 }
 
@@ -313,7 +312,7 @@ struct MetadataLogFiles {
 }
 
 impl MetadataLogFiles {
-    fn sort(names_and_sizes: &[(String, u64)]) -> Self {
+    fn classify(names_and_sizes: &[(String, u64)]) -> Self {
         let mut files = Self::default();
         for (name, bytes) in names_and_sizes.iter().cloned() {
             match PartitionFile::parse(&name) {
@@ -340,10 +339,9 @@ impl MetadataLogFiles {
 
     /// Returns the file that best shows that the log once went beyond `end_offset`.
     ///
-    /// Kafka writes a producer snapshot at the log end offset when it rolls a segment or stops
-    /// cleanly, and deletes it when it truncates. An index without a segment shows that the segment
-    /// was removed.
-    fn beyond(&self, end_offset: Offset) -> Option<(String, Offset)> {
+    /// Kafka writes a producer snapshot at the log end offset when it rolls a segment or stops cleanly, and deletes it
+    /// when it truncates. An index without a segment shows that the segment was removed.
+    fn file_beyond(&self, end_offset: Offset) -> Option<(String, Offset)> {
         let has_segment = |offset| self.segments.iter().any(|segment| segment.base_offset == offset);
         let found = self.companions.iter().rfind(|(offset, kind, _)| match kind {
             FileKind::Snapshot => *offset > end_offset,
@@ -354,43 +352,45 @@ impl MetadataLogFiles {
 }
 
 /// Replays batches into an image and remembers where the notable records are.
-struct Loader {
+struct MetadataLoader {
     fold: ImageFold,
     replayed: ReplayedMetadata,
 }
 
-impl Loader {
+impl MetadataLoader {
     fn snapshot_batch(&mut self, file: &str, position: u64, batch: &Batch<'_>) {
-        self.fold.snapshot_batch(batch);
-        self.collect(file, position, None);
+        self.fold.apply_snapshot_batch(batch);
+        self.store_events(file, position, None);
     }
 
     /// Replays a batch of the log that belongs at `offset`.
-    fn log_batch(&mut self, file: &str, position: u64, offset: Offset, batch: &Batch<'_>) {
+    fn replay_log_batch(&mut self, file: &str, position: u64, offset: Offset, batch: &Batch<'_>) {
         self.replayed.has_log_records |= !batch.header().attributes.is_control();
-        self.fold.replay_batch(batch, offset);
-        self.collect(file, position, Some(batch.header().max_timestamp));
+        self.fold.apply_log_batch_at(batch, offset);
+        self.store_events(file, position, Some(batch.header().max_timestamp));
     }
 
-    /// Stores the replay's events with their location. `at` is the batch's time, which is `None` for a snapshot.
-    fn collect(&mut self, file: &str, position: u64, at: Option<Timestamp>) {
+    /// Stores the replay's events with their location. `batch_time` is `None` for a snapshot.
+    fn store_events(&mut self, file: &str, position: u64, batch_time: Option<Timestamp>) {
         let replayed = &mut self.replayed;
         for (offset, event) in self.fold.take_events() {
-            let place = || BatchLocation { file: file.to_owned(), position, offset };
+            let location = || BatchLocation { file: file.to_owned(), position, offset };
             match event {
-                ReplayEvent::Limit(limit) => replayed.new_limits.extend(at.map(|at| (at, limit))),
+                ReplayEvent::LoweredLimit(limit) => {
+                    replayed.lowered_limits.extend(batch_time.map(|time| (time, limit)));
+                }
                 ReplayEvent::NextProducerId(id) => replayed.next_producer_id = replayed.next_producer_id.max(id),
-                ReplayEvent::Duplicate(name) => {
+                ReplayEvent::DuplicateTopic(name) => {
                     replayed.duplicate_topic.get_or_insert(name);
                 }
                 ReplayEvent::Fault(fault) => {
-                    replayed.fault.get_or_insert_with(|| (place(), fault));
+                    replayed.fault.get_or_insert_with(|| (location(), fault));
                 }
                 ReplayEvent::Feature { name, level } if replayed.feature_records.len() < MAX_REMEMBERED => {
-                    replayed.feature_records.entry((name, level)).or_insert_with(place);
+                    replayed.feature_records.entry((name, level)).or_insert_with(location);
                 }
                 ReplayEvent::FirstOfType(kind) if replayed.record_types.len() < MAX_REMEMBERED => {
-                    replayed.record_types.insert((kind.key, kind.version), place());
+                    replayed.record_types.insert((kind.key, kind.version), location());
                 }
                 ReplayEvent::Feature { .. } | ReplayEvent::FirstOfType(_) => {}
             }
@@ -400,7 +400,7 @@ impl Loader {
     fn finish(self) -> (ReplayedMetadata, ImageFold) {
         let image = self.fold.image();
         let replayed = ReplayedMetadata {
-            features: features(image),
+            features: feature_levels(image),
             has_topics: image.topics().next().is_some(),
             voters: self.fold.voters.clone(),
             brokers: image.brokers().map(|(id, _)| id).collect(),
@@ -414,7 +414,7 @@ impl Loader {
 /// Loads `snapshot` up to its first fault, and returns that fault.
 fn load_snapshot<E>(
     snapshot: &MetadataSnapshotFile,
-    loader: &mut Loader,
+    loader: &mut MetadataLoader,
     read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
 ) -> Result<Option<SnapshotDamage>, E> {
     let mut damage = None;
@@ -424,7 +424,7 @@ fn load_snapshot<E>(
         let fault = match item {
             _ if damage.is_some() => return,
             WalkItem::Batch(batch) if batch.header().magic != MAGIC => {
-                SnapshotFault::Corrupt(BadKind::Magic(batch.header().magic))
+                SnapshotFault::Corrupt(BadBytesKind::Magic(batch.header().magic))
             }
             WalkItem::Batch(batch) if position == 0 && control_type(batch) != Some(ControlType::SnapshotHeader) => {
                 SnapshotFault::NoHeader
@@ -437,18 +437,19 @@ fn load_snapshot<E>(
             WalkItem::Bad(_) if position == 0 => SnapshotFault::NoHeader,
             WalkItem::Bad(bad) => {
                 let is_footer = bad.is_footer(position, snapshot.bytes);
-                if has_footer || is_footer { SnapshotFault::RaggedEnd } else { SnapshotFault::Incomplete }
+                if has_footer || is_footer { SnapshotFault::OnlyEndDamaged } else { SnapshotFault::Incomplete }
             }
         };
         damage = Some(SnapshotDamage { position, fault });
     })?;
     loader.fold.end_snapshot(snapshot.end_offset, snapshot.epoch);
-    let position = snapshot.bytes;
-    let fault = if position == 0 { SnapshotFault::Empty } else { SnapshotFault::Incomplete };
-    Ok(damage.or((!has_footer).then_some(SnapshotDamage { position, fault })))
+    if damage.is_none() && !has_footer {
+        let fault = if snapshot.bytes == 0 { SnapshotFault::Empty } else { SnapshotFault::Incomplete };
+        damage = Some(SnapshotDamage { position: snapshot.bytes, fault });
+    }
+    Ok(damage)
 }
 
-/// Returns the type of the first record of a control batch.
 fn control_type(batch: &Batch<'_>) -> Option<ControlType> {
     if !batch.header().attributes.is_control() {
         return None;
@@ -464,7 +465,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::metadata::fold_dir;
+    use crate::metadata::fold_metadata_dir;
 
     /// Returns the files of a real node's metadata log.
     fn real_log() -> BTreeMap<String, Vec<u8>> {
@@ -487,10 +488,10 @@ mod tests {
     }
 
     /// Returns the results of the inspection, and the name of each file for each read.
-    fn inspected(files: &BTreeMap<String, Vec<u8>>) -> (LogInspection, Option<FoldedDir>, Vec<String>) {
+    fn inspected(files: &BTreeMap<String, Vec<u8>>) -> (LogInspection, Option<FoldedMetadata>, Vec<String>) {
         let sizes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), bytes.len() as u64)).collect();
         let mut reads = Vec::new();
-        let Ok((inspection, folded)) = inspect::<Infallible>(&sizes, |name, position, count| {
+        let Ok((inspection, folded)) = inspect_metadata_log::<Infallible>(&sizes, |name, position, count| {
             reads.push(name.to_owned());
             Ok(window(&files[name], position, count))
         });
@@ -512,8 +513,9 @@ mod tests {
     #[test]
     fn an_intact_log_gives_the_same_image_as_a_fold() {
         let names: Vec<String> = REAL_LOG.keys().cloned().collect();
-        let Ok(expected) =
-            fold_dir::<Infallible>(&names, None, |name, position, count| Ok(window(&REAL_LOG[name], position, count)));
+        let Ok(expected) = fold_metadata_dir::<Infallible>(&names, None, |name, position, count| {
+            Ok(window(&REAL_LOG[name], position, count))
+        });
         assert!(expected.is_some());
         assert_eq!(inspected(&REAL_LOG).1, expected);
     }

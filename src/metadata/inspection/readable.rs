@@ -9,9 +9,9 @@ use std::convert::Infallible;
 use serde::{Deserialize, Serialize};
 
 use super::segments::NO_OP_RECORD;
-use super::state::SnapshotState;
+use super::state::{REGISTER_CONTROLLER, SnapshotState};
 use super::walk::{WalkItem, walk};
-use super::{BadKind, MetadataLogFiles, MetadataSegmentFile, MetadataSnapshotFile};
+use super::{BadBytesKind, MetadataLogFiles, MetadataSegmentFile, MetadataSnapshotFile};
 use crate::format::control_record::ControlType;
 use crate::format::file_name::DELETED_SUFFIX;
 use crate::format::metadata_record::{
@@ -33,25 +33,24 @@ pub(crate) struct LogEnd {
 }
 
 impl LogEnd {
-    fn of(epoch: LeaderEpoch, offset: Offset) -> Self {
+    fn new(epoch: LeaderEpoch, offset: Offset) -> Self {
         Self { epoch: epoch.0, offset }
     }
 }
 
-/// A topic that the log creates while its name is in use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct CreatedTwice {
+pub(crate) struct TopicCreatedTwice {
     pub(crate) name: String,
-    pub(crate) first: Uuid,
-    pub(crate) second: Uuid,
+    pub(crate) first_id: Uuid,
+    pub(crate) second_id: Uuid,
 }
 
-/// A change of a partition's replicas.
+/// The replicas that a record has assigned to a partition.
 pub(crate) struct ReplicaChange {
     pub(crate) time: Timestamp,
     pub(crate) replicas: BrokerIds,
-    /// How much the leader epoch has risen since.
-    pub(crate) later_epochs: i32,
+    /// The later leader changes, each of which has raised the leader epoch by 1.
+    pub(crate) elections_since: i32,
 }
 
 /// What can be read from a metadata log. The values hold secrets and are never shown.
@@ -59,37 +58,38 @@ pub(crate) struct ReplicaChange {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ReadableRecords {
     pub(crate) image: MetadataImage,
-    /// What the image does not hold.
+    /// The state that the image does not hold, such as ACLs and credentials.
     pub(crate) state: SnapshotState,
-    pub(crate) applied: u64,
-    pub(crate) created_twice: Vec<CreatedTwice>,
+    pub(crate) applied_count: u64,
+    pub(crate) topics_created_twice: Vec<TopicCreatedTwice>,
     /// The keys of each topic that were set after the last lost record.
     set_after_loss: BTreeMap<String, BTreeSet<String>>,
     pub(crate) deleted_topics: BTreeSet<Uuid>,
-    /// The time at which the history begins, if the log's beginning has expired. Earlier deletions may have left no record.
-    pub(crate) expired_until: Option<Timestamp>,
+    /// The time at which the history begins, if the log's beginning has expired. Earlier deletions may have left no
+    /// record.
+    pub(crate) history_begins_at: Option<Timestamp>,
     /// Each change of a partition's replicas that the log still has, by topic id and partition.
     pub(crate) reassignments: BTreeMap<(Uuid, i32), Vec<ReplicaChange>>,
     /// The time from which the segments have every record.
     unbroken_since: Option<Timestamp>,
     /// Whether the segments have every record from offset 0 on.
     pub(crate) has_whole_history: bool,
-
     /// The topics that were created after the last lost record, so that all their overrides are known.
-    pub(crate) complete_topics: BTreeSet<Uuid>,
+    pub(crate) topics_with_known_settings: BTreeSet<Uuid>,
     /// The voters of a dynamic quorum.
     pub(crate) voters: Option<Vec<Voter>>,
     /// The first offset of each lost range.
-    pub(crate) losses: Vec<Offset>,
+    pub(crate) loss_offsets: Vec<Offset>,
     /// Whether the log ends in an incomplete batch that is more than a no-op.
     pub(crate) has_torn_tail: bool,
     pub(crate) end: LogEnd,
-    /// The end of the last change that outlives a restart of all nodes, or of the newest snapshot.
-    pub(crate) last_change: LogEnd,
+    /// The end of the last change that outlives a restart of all nodes, or of the newest snapshot. A backup or another
+    /// node's copy that ends before this would lose metadata.
+    pub(crate) last_lasting_change: LogEnd,
     /// Describes the first record that krescue cannot copy safely.
     pub(crate) unknown_record: Option<String>,
     /// The result with the segments that a truncation has renamed to `.deleted`, if they hold further records.
-    pub(crate) with_truncated: Option<Box<Self>>,
+    pub(crate) with_deleted_segments: Option<Box<Self>>,
 }
 
 impl ReadableRecords {
@@ -98,33 +98,34 @@ impl ReadableRecords {
         names_and_sizes: &[(String, u64)],
         mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
     ) -> Result<Self, E> {
-        let files = MetadataLogFiles::sort(names_and_sizes);
+        let files = MetadataLogFiles::classify(names_and_sizes);
         let mut records = Self::replay(&files, &[], &mut read)?;
+        // If the first segments have expired, the oldest snapshot within the log dates the start of the history.
         if let Some(first) = files.segments.first().filter(|segment| segment.base_offset > Offset::ZERO)
             && let Some(oldest) = files.snapshots.iter().find(|snapshot| snapshot.end_offset >= first.base_offset)
         {
-            // A running node may have just deleted it.
-            let taken = snapshot_time(oldest, &mut read).ok().flatten();
-            records.expired_until = taken.map(|time| time.min(records.unbroken_since.unwrap_or(time)));
+            // A read error is ignored, because a running node may have just deleted the snapshot.
+            let taken = time_of_kafka_snapshot(oldest, &mut read).ok().flatten();
+            records.history_begins_at = taken.map(|time| time.min(records.unbroken_since.unwrap_or(time)));
         }
         let deleted = deleted_segments(names_and_sizes);
         if !deleted.is_empty() {
-            let all = Self::replay(&files, &deleted, &mut read)?;
-            records.with_truncated = (all.applied > records.applied).then(|| Box::new(all));
+            let extended = Self::replay(&files, &deleted, &mut read)?;
+            records.with_deleted_segments =
+                (extended.applied_count > records.applied_count).then(|| Box::new(extended));
         }
         Ok(records)
     }
 
-    /// Reads a metadata log from the names and the bytes of its files.
-    pub(crate) fn of_files(files: &[(String, Vec<u8>)]) -> Self {
+    pub(crate) fn from_memory(files: &[(String, Vec<u8>)]) -> Self {
         let sizes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), bytes.len() as u64)).collect();
-        let Ok(records) = Self::read(&sizes, |name, position, count| read_from(files, name, position, count));
+        let Ok(records) = Self::read(&sizes, |name, position, count| read_in_memory(files, name, position, count));
         records
     }
 
     /// Returns whether the records are a cluster's metadata, with none lost before their end.
-    pub(crate) fn is_whole(&self) -> bool {
-        self.losses.is_empty() && self.image.features().any(|(name, _)| is_metadata_version(name))
+    pub(crate) fn is_gapless_metadata(&self) -> bool {
+        self.loss_offsets.is_empty() && self.image.features().any(|(name, _)| is_metadata_version(name))
     }
 
     /// Returns whether the topic with `id` exists, or is known to be deleted.
@@ -132,7 +133,6 @@ impl ReadableRecords {
         self.image.topic_name(id).is_some() || self.deleted_topics.contains(&id)
     }
 
-    /// Returns whether a record after the last lost one sets `key` of `topic`.
     pub(crate) fn is_set_after_loss(&self, topic: &str, key: &str) -> bool {
         self.set_after_loss.get(topic).is_some_and(|keys| keys.contains(key))
     }
@@ -164,10 +164,10 @@ impl ReadableRecords {
                 Ok(MetadataRecord::PartitionChange(change)) => {
                     let key = (change.topic_id, change.partition);
                     for earlier in self.reassignments.get_mut(&key).into_iter().flatten() {
-                        earlier.later_epochs += i32::from(change.leader.is_some());
+                        earlier.elections_since += i32::from(change.leader.is_some());
                     }
                     if let Some((time, replicas)) = contents.time.zip(change.replicas) {
-                        let entry = ReplicaChange { time, replicas, later_epochs: 0 };
+                        let entry = ReplicaChange { time, replicas, elections_since: 0 };
                         self.reassignments.entry(key).or_default().push(entry);
                     }
                 }
@@ -177,14 +177,14 @@ impl ReadableRecords {
     }
 
     /// Forgets which topic settings are certain, because a lost record may have changed any of them.
-    fn doubt_settings(&mut self) {
-        self.complete_topics.clear();
+    fn forget_certain_settings(&mut self) {
+        self.topics_with_known_settings.clear();
         self.set_after_loss.clear();
     }
 
-    /// Returns `with_truncated` if the `.deleted` segments hold further records, and otherwise `self`.
-    pub(crate) fn fullest(&self) -> &Self {
-        self.with_truncated.as_deref().unwrap_or(self)
+    /// Returns `with_deleted_segments` if the `.deleted` segments hold further records, and otherwise `self`.
+    pub(crate) fn most_complete(&self) -> &Self {
+        self.with_deleted_segments.as_deref().unwrap_or(self)
     }
 
     /// Replays the newest whole snapshot, and then the valid batches after it, including those of the `deleted`
@@ -194,9 +194,9 @@ impl ReadableRecords {
         deleted: &[MetadataSegmentFile],
         mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
     ) -> Result<Self, E> {
-        let mut replay = Replay::default();
+        let mut replay = LenientReplay::default();
         let mut damaged = Vec::new();
-        let mut base = LogEnd::default();
+        let mut snapshot_end = LogEnd::default();
         for file in files.snapshots.iter().rev() {
             let (mut contents, is_whole) = read_snapshot(file, &mut read)?;
             if file.end_offset == Offset::ZERO {
@@ -206,33 +206,35 @@ impl ReadableRecords {
                 damaged.push((file, contents));
                 continue;
             }
-            base = LogEnd::of(file.epoch, file.end_offset);
-            replay.snapshot(file, contents);
+            snapshot_end = LogEnd::new(file.epoch, file.end_offset);
+            replay.apply_snapshot(file, contents);
             break;
         }
         let mut log = Fragments::read(&files.segments, &mut read)?;
-        let is_after_base = |fragment: &Fragment| fragment.next_offset > base.offset && fragment.epoch.0 >= base.epoch;
-        replay.records.note_history(&log.all, base.offset);
+        let is_after_snapshot =
+            |fragment: &Fragment| fragment.next_offset > snapshot_end.offset && fragment.epoch.0 >= snapshot_end.epoch;
+        replay.records.note_history(&log.all, snapshot_end.offset);
         let mut truncated = Fragments::read(deleted, &mut read)?.all;
-        truncated.retain(is_after_base);
-        log.all.retain(is_after_base);
+        truncated.retain(is_after_snapshot);
+        log.all.retain(is_after_snapshot);
         if !truncated.is_empty() {
             log.all.append(&mut truncated);
             log.all.order_by_key(|fragment| (fragment.epoch, fragment.offset));
         }
         for fragment in log.all {
             while let Some((file, contents)) = damaged.pop_if(|(file, _)| file.end_offset <= fragment.offset) {
-                replay.damaged_snapshot(file, contents);
+                replay.apply_damaged_snapshot(file, contents);
             }
-            replay.fragment(fragment, base.offset);
+            replay.apply_fragment(fragment, snapshot_end.offset);
         }
         while let Some((file, contents)) = damaged.pop() {
-            replay.damaged_snapshot(file, contents);
+            replay.apply_damaged_snapshot(file, contents);
         }
-        let last_base = files.segments.last().map(|last| last.base_offset);
-        let is_torn = matches!(log.bad_tail, Some(BadKind::Incomplete | BadKind::Zeros));
-        if last_base > Some(replay.next_offset) || log.bad_tail.is_some() && !is_torn {
-            replay.lose();
+        let has_gap_at_end = files.segments.last().is_some_and(|last| last.base_offset > replay.next_offset);
+        let is_torn = matches!(log.bad_tail, Some(BadBytesKind::Incomplete | BadBytesKind::Zeros));
+        let has_corrupt_tail = log.bad_tail.is_some() && !is_torn;
+        if has_gap_at_end || has_corrupt_tail {
+            replay.note_loss();
         }
         let mut records = replay.records;
         records.has_torn_tail = is_torn;
@@ -246,8 +248,9 @@ impl ReadableRecords {
     }
 }
 
+/// Reads up to `count` bytes at `position` from the file `name` among `files`, which are in memory.
 #[expect(clippy::unnecessary_wraps, reason = "the readers of a log take a function that can fail")]
-pub(crate) fn read_from(
+pub(crate) fn read_in_memory(
     files: &[(String, Vec<u8>)],
     name: &str,
     position: u64,
@@ -264,86 +267,87 @@ fn deleted_segments(names_and_sizes: &[(String, u64)]) -> Vec<MetadataSegmentFil
         .iter()
         .filter_map(|(name, bytes)| Some((name.strip_suffix(DELETED_SUFFIX)?.to_owned(), *bytes)))
         .collect();
-    let mut segments = MetadataLogFiles::sort(&renamed).segments;
+    let mut segments = MetadataLogFiles::classify(&renamed).segments;
     for segment in &mut segments {
         segment.name.push_str(DELETED_SUFFIX);
     }
     segments
 }
 
+/// A replay in progress, which notes lost records and continues after them.
 #[derive(Default)]
-struct Replay {
+struct LenientReplay {
     records: ReadableRecords,
     next_offset: Offset,
-    /// The records of the open transaction.
+    /// The records of the open transaction, each with its bytes.
     transaction: Option<Vec<(MetadataRecord, Vec<u8>)>>,
     /// The end of the batch or snapshot that is being applied.
-    at: LogEnd,
+    current_end: LogEnd,
 }
 
-impl Replay {
-    fn snapshot(&mut self, file: &MetadataSnapshotFile, contents: BatchContents) {
-        self.at = LogEnd::of(file.epoch, file.end_offset);
-        self.contents(contents);
-        self.records.last_change = self.at;
-        self.advance(self.at);
+impl LenientReplay {
+    fn apply_snapshot(&mut self, file: &MetadataSnapshotFile, contents: BatchContents) {
+        self.current_end = LogEnd::new(file.epoch, file.end_offset);
+        self.apply_contents(contents);
+        self.records.last_lasting_change = self.current_end;
+        self.advance_to(self.current_end);
     }
 
     /// Applies what is left of a snapshot, unless the log had all records up to its end.
-    fn damaged_snapshot(&mut self, file: &MetadataSnapshotFile, contents: BatchContents) {
+    fn apply_damaged_snapshot(&mut self, file: &MetadataSnapshotFile, contents: BatchContents) {
         if self.next_offset < file.end_offset {
-            self.lose();
+            self.note_loss();
         }
-        if !self.records.losses.is_empty() {
-            self.snapshot(file, contents);
-            self.records.doubt_settings();
+        if !self.records.loss_offsets.is_empty() {
+            self.apply_snapshot(file, contents);
+            self.records.forget_certain_settings();
         }
     }
 
-    /// Applies a batch of the log, and notes a loss if offsets are missing before it. `start` is the snapshot's end.
-    fn fragment(&mut self, fragment: Fragment, start: Offset) {
-        if fragment.offset.max(start) != self.next_offset {
-            self.lose();
+    /// Applies a batch of the log, and notes a loss if offsets are missing before it.
+    fn apply_fragment(&mut self, fragment: Fragment, snapshot_end: Offset) {
+        if fragment.offset.max(snapshot_end) != self.next_offset {
+            self.note_loss();
         }
-        if fragment.offset >= start {
-            self.at = LogEnd::of(fragment.epoch, fragment.batch_end);
-            self.contents(fragment.contents);
+        if fragment.offset >= snapshot_end {
+            self.current_end = LogEnd::new(fragment.epoch, fragment.batch_end);
+            self.apply_contents(fragment.contents);
         }
-        self.advance(LogEnd::of(fragment.epoch, fragment.next_offset));
+        self.advance_to(LogEnd::new(fragment.epoch, fragment.next_offset));
     }
 
-    fn advance(&mut self, end: LogEnd) {
+    fn advance_to(&mut self, end: LogEnd) {
         self.next_offset = end.offset;
         self.records.end = self.records.end.max(end);
     }
 
     /// Notes that records are lost from `next_offset` on, which makes all earlier topic settings doubtful.
-    fn lose(&mut self) {
+    fn note_loss(&mut self) {
         // The end of the transaction may be among the lost records.
-        self.commit();
-        self.records.losses.push(self.next_offset);
-        self.records.doubt_settings();
+        self.commit_transaction();
+        self.records.loss_offsets.push(self.next_offset);
+        self.records.forget_certain_settings();
     }
 
-    fn commit(&mut self) {
+    fn commit_transaction(&mut self) {
         for (record, value) in self.transaction.take().unwrap_or_default() {
             self.apply(record, value);
         }
     }
 
-    fn contents(&mut self, contents: BatchContents) {
+    fn apply_contents(&mut self, contents: BatchContents) {
         if contents.voters.is_some() {
             self.records.voters = contents.voters;
         }
         for value in contents.values {
-            match (decode(&value), &mut self.transaction) {
+            match (decode_known(&value), &mut self.transaction) {
                 (Err(what), _) => {
-                    let text = format!("a record before offset {} {what}", self.at.offset);
+                    let text = format!("a record before offset {} {what}", self.current_end.offset);
                     self.records.unknown_record.get_or_insert(text);
                 }
                 (Ok(MetadataRecord::BeginTransaction), _) => self.transaction = Some(Vec::new()),
                 (Ok(MetadataRecord::AbortTransaction), _) => self.transaction = None,
-                (Ok(MetadataRecord::EndTransaction), _) => self.commit(),
+                (Ok(MetadataRecord::EndTransaction), _) => self.commit_transaction(),
                 (Ok(record), Some(transaction)) => transaction.push((record, value)),
                 (Ok(record), None) => self.apply(record, value),
             }
@@ -353,19 +357,22 @@ impl Replay {
     /// Applies one record, whose bytes are `value`. A topic that is created under a name in use replaces the older one.
     fn apply(&mut self, record: MetadataRecord, value: Vec<u8>) {
         let records = &mut self.records;
-        if is_lasting(&record, &records.image) {
-            records.last_change = records.last_change.max(self.at);
+        if outlives_restart(&record, &records.image) {
+            records.last_lasting_change = records.last_lasting_change.max(self.current_end);
         }
-        let mut fits = true;
+        let mut is_consistent = true;
         match &record {
             MetadataRecord::Topic { name, topic_id } => {
                 let older = records.image.topic(name).map(|topic| topic.topic_id);
                 // A damaged snapshot repeats the topics of an older one.
                 let is_repeated = records.image.topic_name(*topic_id).is_some();
-                if (!is_repeated || records.losses.is_empty())
-                    && let Some(first) = older
-                {
-                    records.created_twice.push(CreatedTwice { name: name.clone(), first, second: *topic_id });
+                let is_expected_repeat = is_repeated && !records.loss_offsets.is_empty();
+                if !is_expected_repeat && let Some(first_id) = older {
+                    records.topics_created_twice.push(TopicCreatedTwice {
+                        name: name.clone(),
+                        first_id,
+                        second_id: *topic_id,
+                    });
                 }
                 if is_repeated {
                     return;
@@ -373,20 +380,21 @@ impl Replay {
                 if let Some(topic_id) = older {
                     records.image.apply(MetadataRecord::RemoveTopic { topic_id });
                     records.deleted_topics.insert(topic_id);
-                    fits = false;
+                    is_consistent = false;
                 }
                 remove_configs(&mut records.image, name);
-                records.complete_topics.insert(*topic_id);
+                records.topics_with_known_settings.insert(*topic_id);
             }
             MetadataRecord::RemoveTopic { topic_id } => {
                 records.deleted_topics.insert(*topic_id);
             }
             MetadataRecord::FeatureLevel { name, .. } if is_vendor_feature(name) => {
-                let text = format!("a record before offset {} sets a feature of Confluent Server", self.at.offset);
+                let text =
+                    format!("a record before offset {} sets a feature of Confluent Server", self.current_end.offset);
                 records.unknown_record.get_or_insert(text);
             }
             MetadataRecord::Config(config)
-                if config.resource_type == ResourceType::Topic && !records.losses.is_empty() =>
+                if config.resource_type == ResourceType::Topic && !records.loss_offsets.is_empty() =>
             {
                 let keys = records.set_after_loss.entry(config.resource_name.clone()).or_default();
                 keys.insert(config.key.clone());
@@ -394,16 +402,16 @@ impl Replay {
             _ => {}
         }
         if records.state.apply(&record, value).is_err() {
-            let text = format!("a record before offset {} cannot be parsed", self.at.offset);
+            let text = format!("a record before offset {} cannot be parsed", self.current_end.offset);
             records.unknown_record.get_or_insert(text);
         }
-        fits &= records.image.apply(record);
+        is_consistent &= records.image.apply(record);
         // A record that does not fit the earlier ones shows that one of them is lost, unless one was not understood.
-        if !fits && records.losses.is_empty() && records.unknown_record.is_none() {
-            records.losses.push(self.at.offset);
-            records.doubt_settings();
+        if !is_consistent && records.loss_offsets.is_empty() && records.unknown_record.is_none() {
+            records.loss_offsets.push(self.current_end.offset);
+            records.forget_certain_settings();
         }
-        records.applied += 1;
+        records.applied_count += 1;
     }
 }
 
@@ -420,8 +428,8 @@ fn remove_configs(image: &mut MetadataImage, name: &str) {
     }
 }
 
-/// Decodes a record. The error completes a sentence about it.
-fn decode(value: &[u8]) -> Result<MetadataRecord, String> {
+/// Decodes a record of a known type and version. The error completes a sentence about it.
+fn decode_known(value: &[u8]) -> Result<MetadataRecord, String> {
     let malformed = |_| "cannot be parsed".to_owned();
     let kind = MetadataRecord::decode_type(value).map_err(malformed)?;
     if !is_known_record(kind.key, kind.version) {
@@ -432,7 +440,7 @@ fn decode(value: &[u8]) -> Result<MetadataRecord, String> {
 
 /// Returns whether the effect of a record outlives a restart of all nodes. Nodes register again after a restart, and a
 /// partition with one replica can only get the same leader again.
-fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
+fn outlives_restart(record: &MetadataRecord, image: &MetadataImage) -> bool {
     match record {
         MetadataRecord::RegisterBroker(_)
         | MetadataRecord::FenceBroker { .. }
@@ -442,8 +450,7 @@ fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
             let partition = topic.and_then(|topic| topic.partitions.get(change.partition));
             change.replicas.is_some() || partition.is_none_or(|partition| partition.replicas.len() > 1)
         }
-        // Type 27 registers a controller.
-        MetadataRecord::Other(kind) => kind.key != 27,
+        MetadataRecord::Other(kind) => kind.key != REGISTER_CONTROLLER,
         _ => true,
     }
 }
@@ -451,7 +458,7 @@ fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
 /// The records of one or more valid batches.
 #[derive(Debug, Default)]
 struct BatchContents {
-    /// The values of the data records, without no-ops. A record that cannot be parsed has an empty value.
+    /// The values of the data records, without no-ops. An empty value makes the replay report an unparsable record.
     values: Vec<Vec<u8>>,
     voters: Option<Vec<Voter>>,
     /// The time of the last batch.
@@ -504,7 +511,7 @@ fn read_snapshot<E>(
 
 /// Returns the time of the last record in a snapshot that Kafka took. One that a repair wrote gives `None`: it has
 /// the same time in its header and in its batches.
-fn snapshot_time<E>(
+fn time_of_kafka_snapshot<E>(
     file: &MetadataSnapshotFile,
     read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
 ) -> Result<Option<Timestamp>, E> {
@@ -540,7 +547,7 @@ struct Fragment {
 struct Fragments {
     all: Vec<Fragment>,
     /// What is wrong with the bytes after the last valid batch, unless they are only a no-op.
-    bad_tail: Option<BadKind>,
+    bad_tail: Option<BadBytesKind>,
     timestamp: Timestamp,
 }
 
@@ -549,45 +556,51 @@ impl Fragments {
         segments: &[MetadataSegmentFile],
         read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
     ) -> Result<Self, E> {
-        let mut this = Self { all: Vec::new(), bad_tail: None, timestamp: Timestamp::NONE };
+        let mut fragments = Self { all: Vec::new(), bad_tail: None, timestamp: Timestamp::NONE };
         for segment in segments {
-            // The checksum does not cover a base offset. `claimed` is the next offset by the previous batch's header,
-            // and `expected` the one by counting, which invalid bytes make unknown. Use the count if a header breaks
-            // `claimed`.
-            let mut expected = Some(segment.base_offset);
-            let mut claimed = segment.base_offset;
+            // The checksum does not cover a base offset. So if one does not continue the previous header, the count of
+            // records is trusted instead. Invalid bytes make that count unknown.
+            let mut next_by_count = Some(segment.base_offset);
+            let mut next_by_header = segment.base_offset;
             let read = |position, count| read(&segment.name, position, count);
-            walk(segment.bytes, read, |_, item| match (item, expected) {
+            walk(segment.bytes, read, |_, item| match (item, next_by_count) {
                 (WalkItem::Batch(batch), _) => {
                     let header = batch.header();
-                    let offset =
-                        if header.base_offset == claimed { claimed } else { expected.unwrap_or(header.base_offset) };
+                    let offset = match next_by_count {
+                        Some(counted) if header.base_offset != next_by_header => counted,
+                        _ => header.base_offset,
+                    };
                     let end = offset.plus(i64::from(header.last_offset_delta) + 1);
                     let mut contents = BatchContents::default();
                     contents.add(batch);
-                    this.push(header.partition_leader_epoch, offset, end, contents);
-                    (this.bad_tail, this.timestamp) = (None, header.max_timestamp);
-                    (expected, claimed) = (Some(end), header.next_offset());
+                    fragments.push(header.partition_leader_epoch, offset, end, contents);
+                    fragments.bad_tail = None;
+                    fragments.timestamp = header.max_timestamp;
+                    next_by_count = Some(end);
+                    next_by_header = header.next_offset();
                 }
-                (WalkItem::Bad(bad), Some(offset)) if bad.is_no_op() => {
-                    let epoch = this.all.last().map_or(LeaderEpoch(0), |last| last.epoch);
-                    if bad.kind != BadKind::Incomplete {
-                        this.push(epoch, offset, offset.plus(1), BatchContents::default());
+                // Invalid bytes with the size of a no-op batch cannot have held a change, so they are no loss.
+                (WalkItem::Bad(bad), Some(offset)) if bad.has_no_op_size() => {
+                    let epoch = fragments.all.last().map_or(LeaderEpoch(0), |last| last.epoch);
+                    if bad.kind != BadBytesKind::Incomplete {
+                        fragments.push(epoch, offset, offset.plus(1), BatchContents::default());
                     }
-                    expected = None;
+                    next_by_count = None;
                 }
-                (WalkItem::Bad(bad), _) => (this.bad_tail, expected) = (Some(bad.kind), None),
+                (WalkItem::Bad(bad), _) => {
+                    fragments.bad_tail = Some(bad.kind);
+                    next_by_count = None;
+                }
             })?;
         }
-        Ok(this)
+        Ok(fragments)
     }
 
+    /// Adds a batch. One without changes only extends the fragment that it continues.
     fn push(&mut self, epoch: LeaderEpoch, offset: Offset, end: Offset, contents: BatchContents) {
         let is_idle = contents.values.is_empty() && contents.voters.is_none();
         match self.all.last_mut() {
-            Some(last) if is_idle && last.epoch == epoch && last.next_offset == offset => {
-                last.next_offset = end;
-            }
+            Some(last) if is_idle && last.epoch == epoch && last.next_offset == offset => last.next_offset = end,
             _ => self.all.push(Fragment { epoch, offset, batch_end: end, next_offset: end, contents }),
         }
     }

@@ -3,7 +3,7 @@
 use crate::format::batch::{FrameEnd, LOG_OVERHEAD, frame};
 use crate::format::record_batch::{Batch, BatchError, BatchHeader, HEADER_LEN, MAGIC, UncheckedBatch, crc_matches};
 use crate::format::zeros::are_zeros;
-use crate::metadata::metadata_dir::WINDOW;
+use crate::metadata::metadata_dir::READ_WINDOW_BYTES;
 use crate::terms::limits;
 
 /// The size of a batch that holds one no-op record. No record that changes metadata is this small.
@@ -13,7 +13,7 @@ const NO_OP_BATCH_BYTES: u64 = 72;
 const FOOTER_BATCH_BYTES: u64 = 75;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BadKind {
+pub(crate) enum BadBytesKind {
     /// The file ends inside the batch.
     Incomplete,
     Zeros,
@@ -27,20 +27,20 @@ pub(crate) enum BadKind {
 /// A range of bytes that holds no valid batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BadBytes {
-    pub(crate) kind: BadKind,
+    pub(crate) kind: BadBytesKind,
     /// The bytes up to the next valid batch, or to the end of the file.
     pub(crate) len: u64,
     /// The size of the batch: `len`, or for an incomplete batch what its length field says.
     pub(crate) batch_bytes: Option<u64>,
     /// The number of records by the header of an incomplete batch.
-    pub(crate) records: Option<i32>,
+    pub(crate) declared_record_count: Option<i32>,
     /// Whether Kafka takes this position for the end of the file and reports no error.
     pub(crate) looks_like_end: bool,
 }
 
 impl BadBytes {
-    /// Returns whether the range is too small to have held a change of metadata.
-    pub(crate) fn is_no_op(&self) -> bool {
+    /// Returns whether the range is as small as a no-op, and therefore cannot have held a change of metadata.
+    pub(crate) fn has_no_op_size(&self) -> bool {
         self.batch_bytes == Some(NO_OP_BATCH_BYTES)
     }
 
@@ -57,32 +57,32 @@ pub(super) enum WalkItem<'a> {
     Bad(BadBytes),
 }
 
-/// Calls `visit` with the position of each item in a file of `len` bytes.
+/// Calls `visit` with the position of each item in a file of `len` bytes. `read` takes a position and a byte count.
 pub(super) fn walk<E>(
     len: u64,
     read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
     mut visit: impl FnMut(u64, WalkItem<'_>),
 ) -> Result<(), E> {
-    let mut file = Window { read, len, start: 0, bytes: Vec::new() };
+    let mut file = BufferedFile { read, len, start: 0, bytes: Vec::new() };
     let mut position = 0;
     while position < len {
-        let kind = match frame(file.at(position, HEADER_LEN)?, len - position) {
-            Err(FrameEnd::EndOfLog) => BadKind::Incomplete,
-            Err(FrameEnd::TooSmall { .. }) => BadKind::Garbage,
-            Ok(frame) if frame.is_legacy() => BadKind::Magic(frame.magic),
-            Ok(frame) => match file.batch(position, frame.size)? {
+        let kind = match frame(file.bytes_at(position, HEADER_LEN)?, len - position) {
+            Err(FrameEnd::EndOfLog) => BadBytesKind::Incomplete,
+            Err(FrameEnd::TooSmall { .. }) => BadBytesKind::Garbage,
+            Ok(frame) if frame.is_legacy() => BadBytesKind::Magic(frame.magic),
+            Ok(frame) => match file.batch_at(position, frame.size)? {
                 Ok(batch) => {
                     visit(position, WalkItem::Batch(&batch));
                     position += frame.size;
                     continue;
                 }
-                Err(BatchError::Crc { .. }) => BadKind::Checksum,
-                Err(_) => BadKind::Garbage,
+                Err(BatchError::Crc { .. }) => BadBytesKind::Checksum,
+                Err(_) => BadBytesKind::Garbage,
             },
         };
-        let end = file.next_batch(position + 1)?;
-        let range = file.at(position, capped(end - position))?;
-        let range = range.get(..capped(end - position)).unwrap_or(range);
+        let end = file.find_next_batch(position + 1)?;
+        let range = file.bytes_at(position, cap_to_batch_limit(end - position))?;
+        let range = range.get(..cap_to_batch_limit(end - position)).unwrap_or(range);
         visit(position, WalkItem::Bad(classify(kind, range, end - position, end == len)));
         position = end;
     }
@@ -91,18 +91,19 @@ pub(super) fn walk<E>(
 
 /// Refines `kind` now that the extent of the bad range is known. If the range has a valid checksum as a whole, it is
 /// one batch in which only the length or the magic is corrupt.
-fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadBytes {
+fn classify(kind: BadBytesKind, range: &[u8], len: u64, reaches_end: bool) -> BadBytes {
     // The checksum covers neither the length nor the magic.
     let is_whole_batch = crc_matches(range);
     let refined = match kind {
-        _ if are_zeros(range) && range.len() >= LOG_OVERHEAD => BadKind::Zeros,
-        BadKind::Magic(_) if is_whole_batch => kind,
-        BadKind::Magic(_) => BadKind::Garbage,
-        _ if is_whole_batch => BadKind::Length,
-        BadKind::Incomplete if !reaches_end => BadKind::Garbage,
+        _ if are_zeros(range) && range.len() >= LOG_OVERHEAD => BadBytesKind::Zeros,
+        BadBytesKind::Magic(_) if is_whole_batch => kind,
+        BadBytesKind::Magic(_) => BadBytesKind::Garbage,
+        _ if is_whole_batch => BadBytesKind::Length,
+        BadBytesKind::Incomplete if !reaches_end => BadBytesKind::Garbage,
         _ => kind,
     };
-    let is_incomplete = refined == BadKind::Incomplete;
+    let is_incomplete = refined == BadBytesKind::Incomplete;
+    // The length field follows the 8 bytes of the base offset.
     let length = range.get(8..).and_then(<[u8]>::first_chunk);
     let declared = length.map(|length| u64::from(u32::from_be_bytes(*length)) + LOG_OVERHEAD as u64);
     let header = if is_incomplete { BatchHeader::decode(range) } else { None };
@@ -110,45 +111,45 @@ fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadByte
         kind: refined,
         len,
         batch_bytes: if is_incomplete { declared } else { Some(len) },
-        records: header.map(|header| header.records_count),
-        looks_like_end: kind == BadKind::Incomplete,
+        declared_record_count: header.map(|header| header.records_count),
+        looks_like_end: kind == BadBytesKind::Incomplete,
     }
 }
 
-fn capped(bytes: u64) -> usize {
+fn cap_to_batch_limit(bytes: u64) -> usize {
     usize::try_from(bytes).unwrap_or(limits::METADATA_BATCH.len()).min(limits::METADATA_BATCH.len())
 }
 
-/// A file that is read through one large buffer.
-struct Window<R> {
+struct BufferedFile<R> {
     read: R,
     len: u64,
+    /// The position in the file at which `bytes` begin.
     start: u64,
     bytes: Vec<u8>,
 }
 
-impl<E, R: FnMut(u64, usize) -> Result<Vec<u8>, E>> Window<R> {
+impl<E, R: FnMut(u64, usize) -> Result<Vec<u8>, E>> BufferedFile<R> {
     /// Returns the bytes from `position` on: at least `count`, unless the file ends.
     #[inline]
-    fn at(&mut self, position: u64, count: usize) -> Result<&[u8], E> {
+    fn bytes_at(&mut self, position: u64, count: usize) -> Result<&[u8], E> {
         let end = (position + count as u64).min(self.len);
         if position < self.start || end > self.start + self.bytes.len() as u64 {
-            self.bytes = (self.read)(position, count.max(WINDOW))?;
+            self.bytes = (self.read)(position, count.max(READ_WINDOW_BYTES))?;
             self.start = position;
         }
-        Ok(self.bytes.get(capped(position - self.start)..).unwrap_or_default())
+        Ok(self.bytes.get(cap_to_batch_limit(position - self.start)..).unwrap_or_default())
     }
 
     #[inline]
-    fn batch(&mut self, position: u64, size: u64) -> Result<Result<Batch<'_>, BatchError>, E> {
-        let bytes = self.at(position, capped(size))?;
+    fn batch_at(&mut self, position: u64, size: u64) -> Result<Result<Batch<'_>, BatchError>, E> {
+        let bytes = self.bytes_at(position, cap_to_batch_limit(size))?;
         Ok(UncheckedBatch::split_first(bytes).and_then(|(batch, _)| batch.check_crc()))
     }
 
     /// Returns the position of the first valid batch from `from` on, or the length of the file.
-    fn next_batch(&mut self, from: u64) -> Result<u64, E> {
+    fn find_next_batch(&mut self, from: u64) -> Result<u64, E> {
         for position in from..self.len {
-            let Some(header) = BatchHeader::decode(self.at(position, HEADER_LEN)?) else {
+            let Some(header) = BatchHeader::decode(self.bytes_at(position, HEADER_LEN)?) else {
                 break;
             };
             // Metadata batches have no producer. That rules out nearly all positions without a checksum.
@@ -156,7 +157,7 @@ impl<E, R: FnMut(u64, usize) -> Result<Vec<u8>, E>> Window<R> {
                 && header.producer_id.0 == -1
                 && header.base_sequence == -1
                 && header.size() <= self.len - position;
-            if is_candidate && self.batch(position, header.size())?.is_ok() {
+            if is_candidate && self.batch_at(position, header.size())?.is_ok() {
                 return Ok(position);
             }
         }

@@ -9,10 +9,9 @@
 //! Strimzi's API version `v1beta2` lists the clusters in `spec.clusters`. Version `v1` has `spec.target` and a `source`
 //! in each mirror.
 //!
-//! Each property has the line of the value that it comes from. A flow also gets the list of its connectors, and the
-//! keys on which its connectors must agree under each connector's class name. It gets the failures that the file
-//! reports too. They come from the Java stack traces in Connect's status of a connector or task, which Strimzi also
-//! puts into its resources.
+//! Each property keeps the line of the value that it comes from. Each *flow* (`SOURCE->TARGET`) also gets keys that
+//! only krescue reads: the list of its connectors, each connector's own value of the settings on which they must agree,
+//! and the failures that the file reports in the status of a connector or task.
 
 mod tree;
 
@@ -20,15 +19,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use self::tree::DocumentNode;
 use super::content::StatusFact;
-use super::deployment::{CONNECTORS_KEY, FAILURE_KEY, MirrorConnector, strimzi_name};
+use super::deployment::{CONNECTOR_CLASSES_KEY, FAILURE_KEY_SUFFIX, MirrorConnector, strimzi_connector_name};
 use super::flow::FlowName;
 use crate::format::properties::{Properties, Property};
-use crate::format::text::parts;
+use crate::format::text::split_into_parts;
 use crate::terms::{KafkaVersion, Timestamp};
 
-/// The deepest level at which a connector is looked for.
+/// How many levels deep a document is searched for connectors and their statuses.
 const MAX_SEARCH_DEPTH: usize = 8;
-/// The most flows in a file.
 const MAX_FLOWS: usize = 1000;
 
 /// The fields of a mirror that replace a key of its connectors. A later one wins.
@@ -44,6 +42,13 @@ const STRIMZI_PATTERNS: [(&str, &str); 6] = [
 /// Settings by key, each with its line.
 type Config = BTreeMap<String, (String, usize)>;
 
+/// One of MirrorMaker 2's connectors, as the file configures it.
+struct ConfiguredConnector {
+    kind: MirrorConnector,
+    line: usize,
+    config: Config,
+}
+
 /// The configuration of MirrorMaker 2's connectors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -53,7 +58,7 @@ pub struct ConnectFile {
     /// The Kafka version, if the file names it.
     pub version: Option<KafkaVersion>,
     /// The line and the state of each connector that the file shows as paused, stopped or failed.
-    pub halted: Vec<(usize, String)>,
+    pub halted_connectors: Vec<(usize, String)>,
 }
 
 /// The reason why a file does not describe a MirrorMaker 2.
@@ -79,38 +84,38 @@ impl ConnectFile {
     ///
     /// Fails if the text is malformed, has no source connector, or has one connector of a flow twice.
     pub fn parse(text: &str) -> Result<Option<Self>, ConnectFileError> {
-        let mut found = Found::default();
-        let has_line = |start: &str| text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with(start));
+        let mut collector = ConnectorCollector::default();
+        let has_yaml_key = |key: &str| text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with(key));
         let properties = Properties::parse(text.as_bytes()).unwrap_or_default();
         let is_json = |line: &str| line.contains("\"connector.class\"") || line.trim_start().starts_with(['{', '[']);
-        if has_line("apiVersion:") || has_line("kind:") {
+        if has_yaml_key("apiVersion:") || has_yaml_key("kind:") {
             // The fences of Markdown become comments, so that the line numbers stay.
             let text = format!("\n{text}").replace("\n```", "\n#");
             for document in tree::parse(text.get(1..).unwrap_or_default(), 1)? {
-                found.add_document(&document)?;
+                collector.add_document(&document)?;
             }
         } else if properties.get("clusters").is_some() {
             return Ok(None);
         } else if text.lines().any(is_json) {
-            found.search_json(text)?;
+            collector.add_json_objects(text)?;
         } else if let Some(class) = properties.property("connector.class") {
             let entries = properties.entries.iter();
             let config = entries.map(|property| (property.key.clone(), (property.value.clone(), property.line)));
-            found.add_by_class(class.line, config.collect())?;
+            collector.add_if_mirror_connector(class.line, config.collect())?;
         } else {
             return Ok(None);
         }
-        found.into_file().map(Some)
+        collector.into_file().map(Some)
     }
 }
 
-/// The connectors of a file.
+/// Collects the connectors of a file, and converts them to a [`ConnectFile`].
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "two independent facts about a file")]
-struct Found {
-    connectors: BTreeMap<FlowName, Vec<(MirrorConnector, usize, Config)>>,
+struct ConnectorCollector {
+    connectors: BTreeMap<FlowName, Vec<ConfiguredConnector>>,
     /// Whether the file lists all connectors, so that a missing one does not run.
-    is_complete: bool,
+    lists_all_connectors: bool,
     /// Whether the file has the settings of the Connect workers too.
     has_worker_settings: bool,
     version: Option<KafkaVersion>,
@@ -119,18 +124,21 @@ struct Found {
     failures: Vec<(usize, StatusFact)>,
 }
 
-impl Found {
+impl ConnectorCollector {
     /// Notes a connector that does not run. `node` is a connector of Strimzi, or the `connector` of Connect's status.
-    fn add_state(&mut self, node: &DocumentNode) {
+    fn note_if_halted(&mut self, node: &DocumentNode) {
         let paused = (node.text_of("pause") == Some("true")).then_some("paused");
-        let state = node.text_of("state").or(paused).map(str::to_ascii_lowercase);
-        let state = state.filter(|state| ["paused", "stopped", "failed"].contains(&state.as_str()));
-        let line = node.get("state").or(node.get("pause")).map(|field| field.line);
-        self.halted.extend(line.zip(state));
+        if let Some(state) = node.text_of("state").or(paused).map(str::to_ascii_lowercase)
+            && ["paused", "stopped", "failed"].contains(&state.as_str())
+            && let Some(field) = node.get("state").or(node.get("pause"))
+        {
+            self.halted.push((field.line, state));
+        }
     }
 
-    fn search_json(&mut self, text: &str) -> Result<(), ConnectFileError> {
-        for part in parts(text) {
+    /// Adds the connectors of each JSON object in `text`. Other text may stand between the objects.
+    fn add_json_objects(&mut self, text: &str) -> Result<(), ConnectFileError> {
+        for part in split_into_parts(text) {
             if let Some(json) = &part.object {
                 // JSON is YAML, except for tabs between its values.
                 for document in tree::parse(&json.replace('\t', " "), part.line)? {
@@ -146,46 +154,47 @@ impl Found {
 
     fn add_document(&mut self, document: &DocumentNode) -> Result<(), ConnectFileError> {
         find_failures(document, 0, &mut self.failures);
-        self.search(document, None, 0)
+        self.add_connectors_in(document, None, 0)
     }
 
     /// Adds the connectors at or below `node`. `name` is the nearest name above it.
-    fn search<'a>(
+    fn add_connectors_in<'a>(
         &mut self,
         node: &'a DocumentNode,
         name: Option<&'a DocumentNode>,
         depth: usize,
     ) -> Result<(), ConnectFileError> {
         let name = node.get("metadata").unwrap_or(node).get("name").or(name);
-        let named = |mut config: Config| {
-            put(&mut config, "name", name);
+        let with_name = |mut config: Config| {
+            set_from_node(&mut config, "name", name);
             config
         };
         match (node.text_of("kind"), node.get("spec")) {
             (Some("KafkaMirrorMaker2"), Some(spec)) => add_strimzi_mirrors(spec, self),
             (Some("KafkaConnector"), Some(spec)) => {
-                self.add_state(spec);
-                self.add_by_class(spec.line, named(strimzi_connector_settings(spec)))
+                self.note_if_halted(spec);
+                self.add_if_mirror_connector(spec.line, with_name(strimzi_connector_settings(spec)))
             }
-            _ if node.get("connector.class").is_some() => self.add_by_class(node.line, named(config_of(node))),
+            _ if node.get("connector.class").is_some() => {
+                self.add_if_mirror_connector(node.line, with_name(mapping_settings(node)))
+            }
             _ if depth == MAX_SEARCH_DEPTH => Ok(()),
             _ => {
                 // Only the listing of all connectors has this key.
-                self.is_complete |= depth == 1 && node.get("info").is_some();
+                self.lists_all_connectors |= depth == 1 && node.get("info").is_some();
                 if let Some(connector) = node.get("status").and_then(|status| status.get("connector")) {
-                    self.add_state(connector);
+                    self.note_if_halted(connector);
                 }
-                node.children().into_iter().try_for_each(|child| self.search(child, name, depth + 1))
+                node.children().into_iter().try_for_each(|child| self.add_connectors_in(child, name, depth + 1))
             }
         }
     }
 
-    /// Adds a connector if it is one of MirrorMaker 2's.
-    fn add_by_class(&mut self, line: usize, config: Config) -> Result<(), ConnectFileError> {
+    fn add_if_mirror_connector(&mut self, line: usize, config: Config) -> Result<(), ConnectFileError> {
         let class = config.get("connector.class").and_then(|(class, _)| class.trim().rsplit('.').next());
         let is_class = |connector: &MirrorConnector| {
             // Connect also accepts the name without its last word.
-            class == Some(connector.class()) || class == connector.class().strip_suffix("Connector")
+            class == Some(connector.class_name()) || class == connector.class_name().strip_suffix("Connector")
         };
         match MirrorConnector::ALL.into_iter().find(is_class) {
             Some(connector) => self.add(connector, line, config),
@@ -194,41 +203,45 @@ impl Found {
     }
 
     fn add(&mut self, connector: MirrorConnector, line: usize, config: Config) -> Result<(), ConnectFileError> {
-        let flow = flow_of(&config);
+        let flow = flow_name_in(&config);
         let is_usable = |alias: &str| !alias.is_empty() && !alias.contains(',') && !alias.contains("->");
         if flow.source == flow.target || !is_usable(&flow.source) || !is_usable(&flow.target) {
             let cause =
                 format!("krescue needs two different aliases without commas, but the flow is {:?}", flow.to_string());
             return Err(ConnectFileError::new(line, cause));
         }
-        if self.connectors.len() > MAX_FLOWS {
+        let is_new_flow = !self.connectors.contains_key(&flow);
+        if is_new_flow && self.connectors.len() >= MAX_FLOWS {
             return Err(ConnectFileError::new(line, format!("the file has more than {MAX_FLOWS} flows")));
         }
-        let known = self.connectors.entry(flow.clone()).or_default();
-        if let Some((_, first, _)) = known.iter().find(|(other, ..)| *other == connector) {
-            let cause =
-                format!("{flow} has a second {} (the first is on line {first}); keep one of them", connector.class());
+        let of_flow = self.connectors.entry(flow.clone()).or_default();
+        if let Some(first) = of_flow.iter().find(|other| other.kind == connector).map(|other| other.line) {
+            let cause = format!(
+                "{flow} has a second {} (the first is on line {first}); keep one of them",
+                connector.class_name()
+            );
             return Err(ConnectFileError::new(line, cause));
         }
-        known.push((connector, line, config));
+        of_flow.push(ConfiguredConnector { kind: connector, line, config });
         Ok(())
     }
 
     /// Writes the connectors as the keys of `mm2.properties`: `source.cluster.X` becomes `ALIAS.X`, and any other key
     /// gets the prefix `SOURCE->TARGET.`.
     fn into_file(self) -> Result<ConnectFile, ConnectFileError> {
-        let all = || self.connectors.values().flatten();
-        let Some((_, line, _)) = all().find(|(connector, ..)| *connector == MirrorConnector::Source) else {
+        let is_source = |connector: &&ConfiguredConnector| connector.kind == MirrorConnector::Source;
+        let Some(source) = self.connectors.values().flatten().find(is_source) else {
             return Err(ConnectFileError::new(1, "the file configures no MirrorSourceConnector"));
         };
         let aliases: BTreeSet<&str> = self.connectors.keys().flat_map(|flow| [&*flow.source, &*flow.target]).collect();
         let mut file = Config::new();
-        let mut set = |key: &str, value: &str| file.insert(key.to_owned(), (value.to_owned(), *line));
+        let mut set = |key: &str, value: &str| file.insert(key.to_owned(), (value.to_owned(), source.line));
         set("clusters", &Vec::from_iter(aliases).join(", "));
         // Connect runs no flow that is not listed, and its workers always have a REST API.
         set("emit.heartbeats.enabled", "false");
         set("dedicated.mode.enable.internal.rest", "true");
         if !self.has_worker_settings {
+            // The value -1 leaves the factor to the brokers, so that lint does not assume the default of 3.
             for topic in ["config", "offset", "status"] {
                 set(&format!("{topic}.storage.replication.factor"), "-1");
             }
@@ -246,48 +259,48 @@ impl Found {
         }
         let entries = file.into_iter().map(|(key, (value, line))| Property { key, value, line });
         let properties = Properties { entries: entries.collect() };
-        Ok(ConnectFile { properties, version: self.version, halted: self.halted })
+        Ok(ConnectFile { properties, version: self.version, halted_connectors: self.halted })
     }
 
     /// Merges the settings of a flow's connectors. Each key comes from the connector that reads it.
-    fn flow_settings(&self, connectors: &[(MirrorConnector, usize, Config)]) -> Config {
+    fn flow_settings(&self, connectors: &[ConfiguredConnector]) -> Config {
         let mut merged = Config::new();
-        let has = |wanted| connectors.iter().any(|(connector, ..)| *connector == wanted);
-        for (connector, _, config) in connectors {
+        let has = |kind| connectors.iter().any(|connector| connector.kind == kind);
+        for ConfiguredConnector { kind, config, .. } in connectors {
             for (key, value) in config {
-                let reader = MirrorConnector::reading(key);
-                // Take a key from the connector that reads it. If the file lacks that connector, take it from another
-                // one, provided that the key describes a cluster or that the file may not list all connectors.
-                if reader == *connector || (!has(reader) && (key.contains(".cluster.") || !self.is_complete)) {
+                let reader = MirrorConnector::reader_of(key);
+                // If the file lacks the connector that reads a key, another connector's value may stand in.
+                let may_stand_in = key.contains(".cluster.") || !self.lists_all_connectors;
+                if reader == *kind || (!has(reader) && may_stand_in) {
                     merged.insert(key.clone(), value.clone());
                 }
-                if *connector != MirrorConnector::Source && MirrorConnector::must_agree_on(key) {
-                    merged.insert(format!("{}.{key}", connector.class()), value.clone());
+                if *kind != MirrorConnector::Source && MirrorConnector::must_agree_on(key) {
+                    merged.insert(format!("{}.{key}", kind.class_name()), value.clone());
                 }
             }
         }
-        let line = connectors.first().map_or(1, |(_, line, _)| *line);
-        for (connector, switch) in [
+        let line = connectors.first().map_or(1, |connector| connector.line);
+        for (kind, switch) in [
             (MirrorConnector::Source, "enabled"),
             (MirrorConnector::Checkpoint, "emit.checkpoints.enabled"),
             (MirrorConnector::Heartbeat, "emit.heartbeats.enabled"),
         ] {
             // A connector that the file lacks counts as off if the file is complete, or if it is the source connector.
-            let runs = has(connector) || (!self.is_complete && connector != MirrorConnector::Source);
+            let runs = has(kind) || (!self.lists_all_connectors && kind != MirrorConnector::Source);
             merged.entry(switch.to_owned()).or_insert((runs.to_string(), line));
         }
         if has(MirrorConnector::Source) {
-            let classes: Vec<&str> = connectors.iter().map(|(connector, ..)| connector.class()).collect();
-            merged.insert(CONNECTORS_KEY.to_owned(), (classes.join(","), line));
-            let names = connectors.iter().filter_map(|(.., config)| config.get("name"));
+            let classes: Vec<&str> = connectors.iter().map(|connector| connector.kind.class_name()).collect();
+            merged.insert(CONNECTOR_CLASSES_KEY.to_owned(), (classes.join(","), line));
+            let names = connectors.iter().filter_map(|connector| connector.config.get("name"));
             let names: Vec<&String> = names.map(|(name, _)| name).collect();
-            let failures = self.failures.iter();
-            let failures = failures.filter(|(_, failure)| names.contains(&&failure.connector));
+            let failures = self.failures.iter().filter(|(_, failure)| names.contains(&&failure.connector));
             for (number, (line, status)) in failures.enumerate() {
                 let json = serde_json::to_string(status).unwrap_or_default();
-                merged.insert(format!("{number}.{FAILURE_KEY}"), (json, *line));
+                merged.insert(format!("{number}.{FAILURE_KEY_SUFFIX}"), (json, *line));
             }
         } else {
+            // A flow without a source connector copies nothing, so only its clusters and its heartbeats matter.
             merged
                 .retain(|key, _| key.contains(".cluster.") || key == "enabled" || key.starts_with("emit.heartbeats."));
         }
@@ -296,36 +309,32 @@ impl Found {
     }
 }
 
-fn flow_of(config: &Config) -> FlowName {
+fn flow_name_in(config: &Config) -> FlowName {
     let alias =
         |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(value, _)| value.trim());
     FlowName::new(alias("source"), alias("target"))
 }
 
-/// Returns the settings of a mapping. A list becomes comma-separated text.
-fn config_of(node: &DocumentNode) -> Config {
+fn mapping_settings(node: &DocumentNode) -> Config {
     let mut config = Config::new();
     for (key, _) in node.entries() {
-        put(&mut config, key, node.get(key));
+        set_from_node(&mut config, key, node.get(key));
     }
     config
 }
 
-fn put(config: &mut Config, key: &str, node: Option<&DocumentNode>) {
-    if let Some(node) = node {
-        let items = || {
-            let texts: Vec<_> = node.children().into_iter().filter_map(DocumentNode::text).collect();
-            texts.join(",")
-        };
-        config.insert(key.to_owned(), (node.text().map_or_else(items, str::to_owned), node.line));
-    }
+/// Sets `key` to the value of `node`, if there is one. A list becomes comma-separated text.
+fn set_from_node(config: &mut Config, key: &str, node: Option<&DocumentNode>) {
+    let Some(node) = node else { return };
+    let joined_items = || node.children().into_iter().filter_map(DocumentNode::text).collect::<Vec<_>>().join(",");
+    config.insert(key.to_owned(), (node.text().map_or_else(joined_items, str::to_owned), node.line));
 }
 
 /// Adds the connectors of a `KafkaMirrorMaker2`.
-fn add_strimzi_mirrors(spec: &DocumentNode, found: &mut Found) -> Result<(), ConnectFileError> {
-    found.is_complete = true;
-    found.has_worker_settings = true;
-    found.version = spec.text_of("version").and_then(|text| text.parse().ok());
+fn add_strimzi_mirrors(spec: &DocumentNode, collector: &mut ConnectorCollector) -> Result<(), ConnectFileError> {
+    collector.lists_all_connectors = true;
+    collector.has_worker_settings = true;
+    collector.version = spec.text_of("version").and_then(|text| text.parse().ok());
     for mirror in spec.get("mirrors").map_or_default(DocumentNode::children) {
         let mut common = Config::new();
         for (role, inline) in [("source", mirror.get("source")), ("target", spec.get("target"))] {
@@ -340,12 +349,12 @@ fn add_strimzi_mirrors(spec: &DocumentNode, found: &mut Found) -> Result<(), Con
             let mut config = common.clone();
             config.extend(strimzi_connector_settings(node));
             for (field, key) in STRIMZI_PATTERNS {
-                put(&mut config, key, mirror.get(field));
+                set_from_node(&mut config, key, mirror.get(field));
             }
-            let name = strimzi_name(&flow_of(&config), connector);
+            let name = strimzi_connector_name(&flow_name_in(&config), connector);
             config.insert("name".to_owned(), (name, node.line));
-            found.add_state(node);
-            found.add(connector, node.line, config)?;
+            collector.note_if_halted(node);
+            collector.add(connector, node.line, config)?;
         }
     }
     Ok(())
@@ -353,12 +362,13 @@ fn add_strimzi_mirrors(spec: &DocumentNode, found: &mut Found) -> Result<(), Con
 
 /// Returns the settings of a `KafkaConnector` or of a connector in a mirror.
 fn strimzi_connector_settings(spec: &DocumentNode) -> Config {
-    let mut config = spec.get("config").map_or_default(config_of);
-    put(&mut config, "tasks.max", spec.get("tasksMax"));
-    put(&mut config, "connector.class", spec.get("class"));
+    let mut config = spec.get("config").map_or_default(mapping_settings);
+    set_from_node(&mut config, "tasks.max", spec.get("tasksMax"));
+    set_from_node(&mut config, "connector.class", spec.get("class"));
     config
 }
 
+/// Returns the entry of `spec.clusters` that a `v1beta2` mirror names for `role`, which is `source` or `target`.
 fn named_strimzi_cluster<'a>(
     spec: &'a DocumentNode,
     mirror: &DocumentNode,
@@ -377,8 +387,8 @@ fn named_strimzi_cluster<'a>(
 /// Returns a cluster's client and worker settings. Its credentials are in secrets, so they are missing.
 fn strimzi_cluster_settings(cluster: &DocumentNode) -> Config {
     let mut config = Config::new();
-    put(&mut config, "alias", cluster.get("alias"));
-    put(&mut config, "bootstrap.servers", cluster.get("bootstrapServers"));
+    set_from_node(&mut config, "alias", cluster.get("alias"));
+    set_from_node(&mut config, "bootstrap.servers", cluster.get("bootstrapServers"));
     let kind = cluster.get("authentication").and_then(|auth| auth.text_of("type"));
     let mechanism = kind.filter(|kind| *kind != "tls").map(|kind| match kind {
         "oauth" => "OAUTHBEARER".to_owned(),
@@ -392,48 +402,66 @@ fn strimzi_cluster_settings(cluster: &DocumentNode) -> Config {
     };
     config.insert("security.protocol".to_owned(), (protocol.to_owned(), cluster.line));
     config.extend(mechanism.map(|name| ("sasl.mechanism".to_owned(), (name, cluster.line))));
-    config.extend(cluster.get("config").map_or_default(config_of));
+    config.extend(cluster.get("config").map_or_default(mapping_settings));
     config
 }
 
-/// Adds each FAILED connector and task at or below `node` to `found`, with its line.
-fn find_failures(node: &DocumentNode, depth: usize, found: &mut Vec<(usize, StatusFact)>) {
+/// Adds each FAILED connector and task at or below `node` to `failures`, with its line.
+fn find_failures(node: &DocumentNode, depth: usize, failures: &mut Vec<(usize, StatusFact)>) {
+    // Connect's status of a connector has these two fields. Strimzi puts the same status into its resources.
     let Some((name, connector)) = node.text_of("name").zip(node.get("connector")) else {
         if depth < MAX_SEARCH_DEPTH {
             for child in node.children() {
-                find_failures(child, depth + 1, found);
+                find_failures(child, depth + 1, failures);
             }
         }
         return;
     };
     let tasks = node.get("tasks").map_or_default(DocumentNode::children);
-    for part in [connector].into_iter().chain(tasks) {
-        if part.text_of("state") == Some("FAILED") {
+    for status_node in [connector].into_iter().chain(tasks) {
+        if status_node.text_of("state") == Some("FAILED") {
             let status = StatusFact {
                 connector: name.to_owned(),
-                task: part.text_of("id").and_then(|id| id.parse().ok()),
+                task: status_node.text_of("id").and_then(|id| id.parse().ok()),
                 state: "FAILED".to_owned(),
-                cause: part.text_of("trace").and_then(last_cause),
-                worker_id: part.text_of("worker_id").unwrap_or_default().to_owned(),
+                cause: status_node.text_of("trace").and_then(innermost_exception),
+                worker_id: status_node.text_of("worker_id").unwrap_or_default().to_owned(),
                 version: None,
                 // The status has no time.
                 timestamp: Timestamp(-1),
             };
-            found.push((part.line, status));
+            failures.push((status_node.line, status));
         }
     }
 }
 
 /// Returns the innermost exception of a Java stack trace.
-pub(super) fn last_cause(trace: &str) -> Option<String> {
+pub(super) fn innermost_exception(trace: &str) -> Option<String> {
     let mut causes = trace.lines().filter_map(|line| line.strip_prefix("Caused by: "));
     let cause = causes.next_back().or_else(|| trace.lines().next())?;
     Some(cause.trim().to_owned())
 }
 
 /// Returns the size of the record in the exception of a producer whose `max.request.size` is too small.
-pub(super) fn oversized_record(cause: &str) -> Option<i64> {
+pub(super) fn oversized_record_bytes(cause: &str) -> Option<i64> {
     let (_, rest) = cause.split_once("RecordTooLargeException: The message is ")?;
     let (bytes, rest) = rest.split_once(' ')?;
     if rest.contains("max.request.size") { bytes.parse().ok() } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_counts_flows_and_not_connectors() {
+        let mut collector = ConnectorCollector::default();
+        let from = |source: usize| Config::from([("source.cluster.alias".to_owned(), (source.to_string(), 1))]);
+        for source in 1..=MAX_FLOWS {
+            collector.add(MirrorConnector::Source, 1, from(source)).unwrap();
+        }
+        collector.add(MirrorConnector::Checkpoint, 1, from(MAX_FLOWS)).unwrap();
+        let error = collector.add(MirrorConnector::Source, 1, from(MAX_FLOWS + 1)).unwrap_err();
+        assert_eq!(error.cause, "the file has more than 1000 flows");
+    }
 }

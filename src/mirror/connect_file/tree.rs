@@ -12,16 +12,15 @@ use yaml_rust2::scanner::TScalarStyle;
 use super::ConnectFileError;
 use crate::terms::limits;
 
-/// The deepest nesting that is read.
 const MAX_DEPTH: usize = 64;
-/// The size that a value has besides its text.
-const NODE_SIZE: usize = 16;
+const NODE_OVERHEAD_BYTES: usize = 16;
 
 /// A value and its line, from 1.
 #[derive(Debug)]
 pub(super) struct DocumentNode {
     pub(super) line: usize,
-    size: usize,
+    /// The size with all YAML aliases expanded. It is limited, because a few nested aliases can stand for gigabytes.
+    expanded_bytes: usize,
     value: Value,
 }
 
@@ -71,8 +70,9 @@ impl DocumentNode {
 }
 
 /// A list or mapping whose end has not been read yet.
-struct Open {
+struct OpenCollection {
     line: usize,
+    /// The parser's id of its YAML anchor (`&name`), or 0 if it has none.
     anchor: usize,
     items: Vec<Rc<DocumentNode>>,
 }
@@ -81,49 +81,48 @@ struct Open {
 pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<DocumentNode>>, ConnectFileError> {
     let mut parser = Parser::new_from_str(text);
     let mut documents = Vec::new();
-    let mut open = Vec::<Open>::new();
+    let mut open = Vec::<OpenCollection>::new();
     let mut anchors: BTreeMap<usize, Rc<DocumentNode>> = BTreeMap::new();
-    let mut total = 0;
+    let mut total_bytes = 0;
     loop {
         let (event, marker) = parser.next_token().map_err(|error| {
             let cause = format!("the text is not valid YAML or JSON: {}", error.info());
             ConnectFileError::new(error.marker().line() + first_line - 1, cause)
         })?;
         let line = marker.line() + first_line - 1;
-        let fail = |cause: &str| ConnectFileError::new(line, cause);
+        let error_here = |cause: &str| ConnectFileError::new(line, cause);
         let (node, anchor) = match event {
             Event::StreamEnd => return Ok(documents),
             Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
                 if open.len() == MAX_DEPTH {
-                    return Err(fail("the values are nested more than 64 levels deep"));
+                    return Err(error_here("the values are nested more than 64 levels deep"));
                 }
-                let items = Vec::new();
-                open.push(Open { line, anchor, items });
+                open.push(OpenCollection { line, anchor, items: Vec::new() });
                 continue;
             }
             Event::Scalar(text, style, anchor, _) => {
                 let is_null = style == TScalarStyle::Plain && matches!(text.as_str(), "" | "~" | "null");
-                let size = NODE_SIZE + text.len();
-                total += size;
+                let expanded_bytes = NODE_OVERHEAD_BYTES + text.len();
+                total_bytes += expanded_bytes;
                 let value = if is_null { Value::Null } else { Value::Text(text) };
-                (Rc::new(DocumentNode { line, size, value }), anchor)
+                (Rc::new(DocumentNode { line, expanded_bytes, value }), anchor)
             }
             Event::Alias(anchor) => {
-                let node = anchors.get(&anchor).ok_or_else(|| fail("an alias refers to itself"))?;
-                total += node.size;
+                let node = anchors.get(&anchor).ok_or_else(|| error_here("an alias refers to itself"))?;
+                total_bytes += node.expanded_bytes;
                 (Rc::clone(node), 0)
             }
             Event::SequenceEnd | Event::MappingEnd => {
-                let Open { line, anchor, items } = open.pop().ok_or_else(|| fail("unexpected end"))?;
-                let size = NODE_SIZE + items.iter().map(|item| item.size).sum::<usize>();
-                total += NODE_SIZE;
-                let value = if event == Event::MappingEnd { mapping(&items) } else { Value::List(items) };
-                (Rc::new(DocumentNode { line, size, value }), anchor)
+                let OpenCollection { line, anchor, items } = open.pop().ok_or_else(|| error_here("unexpected end"))?;
+                let expanded_bytes = NODE_OVERHEAD_BYTES + items.iter().map(|item| item.expanded_bytes).sum::<usize>();
+                total_bytes += NODE_OVERHEAD_BYTES;
+                let value = if event == Event::MappingEnd { build_mapping(&items) } else { Value::List(items) };
+                (Rc::new(DocumentNode { line, expanded_bytes, value }), anchor)
             }
             _ => continue,
         };
-        if total > limits::MM2_EXPANDED.len() {
-            return Err(fail(&format!(
+        if total_bytes > limits::MM2_EXPANDED.len() {
+            return Err(error_here(&format!(
                 "the values are larger than the limit of {}, with their aliases expanded",
                 limits::MM2_EXPANDED
             )));
@@ -136,7 +135,7 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<DocumentNode
 }
 
 /// Pairs keys with values, and applies the merge key `<<`.
-fn mapping(items: &[Rc<DocumentNode>]) -> Value {
+fn build_mapping(items: &[Rc<DocumentNode>]) -> Value {
     let mut map = BTreeMap::new();
     for [key, node] in items.as_chunks::<2>().0 {
         if key.text() != Some("<<") {

@@ -1,11 +1,11 @@
 //! Lint rules for MirrorMaker 2's copying itself: lost records, recreated topics, other writers, failed tasks, and
 //! records that are large enough to make a task fail. A *sync* pairs a record's offsets on the source and the target.
 
-use super::{NEXT_AFTER_OTHER_WRITER, NEXT_AFTER_RECOPY, Rules};
+use super::{LintRun, NEXT_AFTER_OTHER_WRITER, NEXT_AFTER_RECOPY};
 use crate::format::quantity::counted;
-use crate::mirror::connect_file::oversized_record;
+use crate::mirror::connect_file::oversized_record_bytes;
 use crate::mirror::content::{InternalTopic, StatusFact};
-use crate::mirror::deployment::{Deployment, setting};
+use crate::mirror::deployment::{Deployment, setting_instruction};
 use crate::mirror::flow::Flow;
 use crate::mirror::lag::{PartitionLag, flow_status};
 use crate::mirror::syncs::{PartitionSyncs, SyncEvent, SyncEventKind, SyncPair};
@@ -25,10 +25,10 @@ const NEXT_AFTER_RECREATION: &str =
 const NEXT_AFTER_EXPIRY: &str = "Keep records on the source for longer than the mirror can be down.";
 const NEXT_AFTER_REBUILD: &str = "Delete this partition's offset from Connect's offsets, or copy the records manually.";
 
-pub(super) fn apply(rules: &mut Rules<'_>) {
-    for flow in rules.active() {
+pub(super) fn apply(rules: &mut LintRun<'_>) {
+    for flow in rules.active_flows() {
         let status = flow_status(rules.facts, flow);
-        failed_tasks(rules, flow, &status.tasks);
+        check_failed_tasks(rules, flow, &status.task_statuses);
         if rules.cluster(&flow.name.target).is_none() {
             rules.skip(&["W-REBUILT", "W-PARTS", "W-FOREIGN-ARITH"], format!("the log dirs of {}", flow.name.target));
         }
@@ -36,29 +36,29 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             let missing = format!("the log dirs of {}", flow.name.source);
             rules.skip(&["E-PURGED", "W-RECREATED", "W-PARTS", "W-MAXREQ"], missing);
         }
-        let (alias, topic) = flow.offset_syncs_topic();
+        let (alias, topic) = flow.syncs_alias_and_topic();
         if rules.cluster(alias).and_then(|cluster| cluster.offset_syncs(&topic)).is_none() {
             rules.skip(&["W-GAP", "W-DOWN-RESET", "I-EXCESS", "W-FOREIGN-ARITH"], format!("{topic} on {alias}"));
         }
         for lag in &status.partitions {
             let syncs = partition_syncs(rules.facts, flow, &lag.topic, lag.partition).flatten();
-            positions(rules, flow, lag);
+            check_copied_offset(rules, flow, lag);
             if let Some(syncs) = syncs {
-                events(rules, flow, lag, syncs);
-                tail(rules, flow, lag, syncs);
+                check_sync_anomalies(rules, flow, lag, syncs);
+                check_after_last_sync(rules, flow, lag, syncs);
             }
         }
-        partitions(rules, flow);
-        internal_policies(rules, flow);
-        request_sizes(rules, flow);
+        check_partition_counts(rules, flow);
+        check_internal_topics(rules, flow);
+        check_request_size(rules, flow);
     }
 }
 
 /// Compares the last copied offset with the ends of both logs, to find recreated topics and records that expired.
-fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
-    let copied = lag.position.max(lag.last_sync.map(|pair| pair.upstream));
+fn check_copied_offset(rules: &mut LintRun<'_>, flow: &Flow, lag: &PartitionLag) {
+    let copied = lag.connect_position.max(lag.last_sync.map(|pair| pair.upstream));
     let Some(copied) = copied else { return };
-    if let Some((start, end)) = lag.source {
+    if let Some((start, end)) = lag.source_range {
         if copied >= end {
             let text = format!(
                 "The source topic was recreated and is copied again from its start: offset {copied} \
@@ -76,7 +76,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
             rules.add_for_flow("E-PURGED", flow, Some(lag.name()), text, NEXT_AFTER_EXPIRY);
         }
     }
-    if let (Some(position), Some((_, end)), Some(pair)) = (lag.position, lag.target, lag.last_sync)
+    if let (Some(position), Some((_, end)), Some(pair)) = (lag.connect_position, lag.target_range, lag.last_sync)
         && position >= pair.upstream
         && pair.downstream >= end
     {
@@ -89,39 +89,39 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
 }
 
 /// Reports the anomalies between consecutive offset syncs, such as an offset that went back or jumped ahead.
-fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
+fn check_sync_anomalies(rules: &mut LintRun<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
     for event in &syncs.events {
         let SyncEvent { before, after, .. } = *event;
-        let pairs =
+        let evidence =
             format!("syncs ({},{}) then ({},{})", before.upstream, before.downstream, after.upstream, after.downstream);
-        let up = after.upstream.0 - before.upstream.0;
         match event.kind {
             SyncEventKind::DownstreamReset => {
-                let text =
-                    format!("The target was truncated or recreated, so checkpoints past its end are wrong: {pairs}.");
+                let text = format!(
+                    "The target was truncated or recreated, so checkpoints past its end are wrong: {evidence}."
+                );
                 let next = "Compare both partitions. Records that the target lost are not copied again.";
                 rules.add_for_flow("W-DOWN-RESET", flow, Some(lag.name()), text, next);
-                rebuilt(rules, flow, lag, &pairs, after);
+                check_recreated_target(rules, flow, lag, &evidence, after);
             }
             SyncEventKind::UpstreamRewind if after.upstream.0 == 0 && before.upstream.0 > 0 => {
-                let text = format!("The source was recreated and copied from its start: {pairs}.");
+                let text = format!("The source was recreated and copied from its start: {evidence}.");
                 rules.add_for_flow("W-RECREATED", flow, Some(lag.name()), text, NEXT_AFTER_RECREATION);
             }
             SyncEventKind::UpstreamRewind => {
-                let text = format!("A task restarted and copied records again: {pairs}.");
+                let text = format!("A task restarted and copied records again: {evidence}.");
                 rules.add_for_flow("I-RECOPY", flow, Some(lag.name()), text, NEXT_AFTER_RECOPY);
             }
             SyncEventKind::Gap => {
                 let source = rules.cluster(&flow.name.source);
-                let compacted = source
-                    .and_then(|cluster| cluster.topic_config(&lag.topic, "cleanup.policy"))
+                let is_compacted = source
+                    .and_then(|cluster| cluster.own_topic_setting(&lag.topic, "cleanup.policy"))
                     .is_some_and(|policy| policy.contains("compact"));
-                // `up - 1` source offsets were skipped. Ignore a single one, which is usually a transaction marker.
-                if !compacted && up > 2 {
+                let skipped = after.upstream.0 - before.upstream.0 - 1;
+                // A single skipped offset is usually a transaction marker.
+                if !is_compacted && skipped > 1 {
                     let text = format!(
-                        "{} source offsets were never copied: {pairs}. Retention deleted them, \
-                         unless they are transaction markers.",
-                        up - 1
+                        "{skipped} source offsets were never copied: {evidence}. Retention deleted them, \
+                         unless they are transaction markers."
                     );
                     rules.add_for_flow("W-GAP", flow, Some(lag.name()), text, NEXT_AFTER_EXPIRY);
                 }
@@ -133,54 +133,61 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
 }
 
 /// Reports a target that was recreated while Connect kept its offsets, so that earlier records are not copied again.
-fn rebuilt(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, pairs: &str, after: SyncPair) {
-    let start = lag.source.map_or(0, |(start, _)| start.0);
-    let missing = after.upstream.0.saturating_sub(start);
-    if after.downstream.0 > 0 || missing <= 0 {
+fn check_recreated_target(
+    rules: &mut LintRun<'_>,
+    flow: &Flow,
+    lag: &PartitionLag,
+    evidence: &str,
+    new_sync: SyncPair,
+) {
+    let start = lag.source_range.map_or(0, |(start, _)| start.0);
+    let missing = new_sync.upstream.0.saturating_sub(start);
+    if new_sync.downstream.0 > 0 || missing <= 0 {
         return;
     }
     let text = format!(
         "The target was recreated and lacks {missing} offsets that the source still has and that \
-         count as copied: {pairs}."
+         count as copied: {evidence}."
     );
     rules.add_for_flow("W-REBUILT", flow, Some(lag.name()), text, NEXT_AFTER_REBUILD);
 }
 
 /// Reports more records after the last sync on the target than on the source. A restart cannot explain them: it would
 /// have written a newer sync.
-fn tail(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
-    let (Some((_, from_end)), Some((_, to_end))) = (lag.source, lag.target) else {
+fn check_after_last_sync(rules: &mut LintRun<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
+    let (Some((_, source_end)), Some((_, target_end))) = (lag.source_range, lag.target_range) else {
         return;
     };
-    let down = to_end.0 - 1 - syncs.last.downstream.0;
-    let up = from_end.0 - 1 - syncs.last.upstream.0;
-    let eos = flow.value("target.cluster.exactly.once.source.support").is_some();
-    if up >= 0 && down > up && !eos {
+    let on_target = target_end.0 - 1 - syncs.last.downstream.0;
+    let on_source = source_end.0 - 1 - syncs.last.upstream.0;
+    // With exactly-once, MirrorMaker 2's own transaction markers take up offsets on the target.
+    let may_write_markers = flow.setting("target.cluster.exactly.once.source.support").is_some();
+    if on_source >= 0 && on_target > on_source && !may_write_markers {
         let text = format!(
-            "Another producer writes to {}: {down} records follow the last sync on the target, \
-             but {up} on the source.",
+            "Another producer writes to {}: {on_target} records follow the last sync on the target, \
+             but {on_source} on the source.",
             lag.remote_topic.as_deref().unwrap_or("it")
         );
         rules.add_for_flow("W-FOREIGN-ARITH", flow, Some(lag.name()), text, NEXT_AFTER_OTHER_WRITER);
     }
 }
 
-fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
+fn check_partition_counts(rules: &mut LintRun<'_>, flow: &Flow) {
     let (Some(source), Some(target)) = (rules.cluster(&flow.name.source), rules.cluster(&flow.name.target)) else {
         return;
     };
-    for topic in source.topics() {
-        let Some(remote) = flow.copy_of(topic) else {
+    for topic in source.topic_names() {
+        let Some(remote) = flow.remote_topic_if_copied(topic) else {
             continue;
         };
-        let from = source.partitions(topic).len();
-        let to = target.partitions(&remote).len();
-        let text = if to == 0 {
+        let expected = source.partition_numbers(topic).len();
+        let actual = target.partition_numbers(&remote).len();
+        let text = if actual == 0 {
             format!("Topic {remote} does not exist on {}.", flow.name.target)
-        } else if to < from {
-            format!("The source topic has {from} partitions, but {remote} has {to}.")
-        } else if to > from {
-            format!("Partitions were added on the target: {remote} has {to}, but the source topic has {from}.")
+        } else if actual < expected {
+            format!("The source topic has {expected} partitions, but {remote} has {actual}.")
+        } else if actual > expected {
+            format!("Partitions were added on the target: {remote} has {actual}, but the source topic has {expected}.")
         } else {
             continue;
         };
@@ -189,20 +196,22 @@ fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
     }
 }
 
-fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
-    let (syncs_on, syncs) = flow.offset_syncs_topic();
+/// Reports an offset syncs or checkpoints topic that is missing or not compacted.
+fn check_internal_topics(rules: &mut LintRun<'_>, flow: &Flow) {
+    let (syncs_alias, syncs_topic) = flow.syncs_alias_and_topic();
     let checkpoints = (flow.name.target.as_str(), flow.checkpoints_topic());
     let checkpoints = flow.emits_checkpoints().then_some(checkpoints);
-    for (alias, topic) in [(syncs_on, syncs)].into_iter().chain(checkpoints) {
+    for (alias, topic) in [(syncs_alias, syncs_topic)].into_iter().chain(checkpoints) {
         let Some(cluster) = rules.cluster(alias).filter(|cluster| cluster.metadata.is_some()) else {
             rules.skip(&["W-INT-POLICY", "W-CP-GONE"], format!("the metadata log of {alias}"));
             continue;
         };
-        if cluster.topic(&topic).is_none() {
+        if cluster.topic_metadata(&topic).is_none() {
             let text = format!("Topic {topic} does not exist on {alias}. Without it, no group offsets are translated.");
-            let next = format!("To recreate it as a compacted topic, {}.", Deployment::of(flow).restart());
+            let next =
+                format!("To recreate it as a compacted topic, {}.", Deployment::detect(flow).restart_instruction());
             rules.add_for_flow("W-CP-GONE", flow, Some(topic), text, next);
-        } else if cluster.topic_config(&topic, "cleanup.policy") != Some("compact") {
+        } else if cluster.own_topic_setting(&topic, "cleanup.policy") != Some("compact") {
             let text =
                 format!("Topic {topic} on {alias} is not compacted, so its records expire. A broker auto-created it.");
             let next = format!(
@@ -215,12 +224,12 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
     }
 }
 
-fn failed_tasks(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
+fn check_failed_tasks(rules: &mut LintRun<'_>, flow: &Flow, tasks: &[StatusFact]) {
     if tasks.is_empty() && rules.cluster(&flow.name.target).is_none() {
         let missing = format!("the log dirs of {}", flow.name.target);
         rules.skip(&["E-TASK-FAILED"], missing);
     }
-    let restart = Deployment::of(flow).restart();
+    let restart = Deployment::detect(flow).restart_instruction();
     for status in tasks.iter().filter(|task| task.state == "FAILED") {
         let cause = status.cause.as_deref().unwrap_or("no cause reported");
         let (place, text) = match status.task {
@@ -230,11 +239,11 @@ fn failed_tasks(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
             ),
             None => (status.connector.clone(), format!("The connector failed: {cause}")),
         };
-        let mut next = match oversized_record(cause) {
+        let mut next = match oversized_record_bytes(cause) {
             Some(bytes) => {
-                let accepted = large_topics(rules, flow).into_iter().map(|(_, size)| size);
+                let accepted = topics_with_own_size_limit(rules, flow).into_iter().map(|(_, size)| size);
                 let size = accepted.fold(bytes, i64::max);
-                format!("Set {}, then {restart}.", setting(flow, OVERRIDE_SIZE_KEY, size))
+                format!("Set {}, then {restart}.", setting_instruction(flow, OVERRIDE_SIZE_KEY, size))
             }
             None => format!("Fix the cause, then {restart}. A bad record would stop the task again."),
         };
@@ -246,47 +255,48 @@ fn failed_tasks(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
     }
 }
 
-fn request_sizes(rules: &mut Rules<'_>, flow: &Flow) {
-    let sent = request_size(rules, flow);
-    let topics = large_topics(rules, flow);
-    let depends_on_worker = Deployment::of(flow).is_connect() && flow.value(OVERRIDE_SIZE_KEY).is_none();
+/// Reports topics that accept larger records than MirrorMaker 2's producer can send.
+fn check_request_size(rules: &mut LintRun<'_>, flow: &Flow) {
+    let limit = max_request_size(rules, flow);
+    let topics = topics_with_own_size_limit(rules, flow);
+    let depends_on_worker = Deployment::detect(flow).is_connect() && flow.setting(OVERRIDE_SIZE_KEY).is_none();
     let unless = if depends_on_worker { ", unless the worker sets producer.max.request.size" } else { "" };
-    let caveat = if depends_on_worker && flow.value(TARGET_SIZE_KEY).is_some() {
+    let caveat = if depends_on_worker && flow.setting(TARGET_SIZE_KEY).is_some() {
         format!(" {TARGET_SIZE_KEY} has no effect in Connect.")
     } else {
         String::new()
     };
-    let largest = topics.iter().map(|(_, size)| *size).fold(sent, i64::max);
-    for (topic, size) in topics.into_iter().filter(|(_, size)| *size > sent) {
+    let largest = topics.iter().map(|(_, size)| *size).fold(limit, i64::max);
+    for (topic, size) in topics.into_iter().filter(|(_, size)| *size > limit) {
         let text = format!(
-            "The topic accepts records of {size} bytes, but MirrorMaker 2 sends at most {sent}{unless}. One larger \
+            "The topic accepts records of {size} bytes, but MirrorMaker 2 sends at most {limit}{unless}. One larger \
              record stops the task.{caveat}"
         );
-        let next = format!("Set {}.", setting(flow, OVERRIDE_SIZE_KEY, largest));
+        let next = format!("Set {}.", setting_instruction(flow, OVERRIDE_SIZE_KEY, largest));
         rules.add_for_flow("W-MAXREQ", flow, Some(topic.to_owned()), text, next);
     }
 }
 
 /// Returns `max.request.size` of the producer that writes the copies.
-fn request_size(rules: &Rules<'_>, flow: &Flow) -> i64 {
+fn max_request_size(rules: &LintRun<'_>, flow: &Flow) -> i64 {
     // A dedicated MirrorMaker 2 passes the keys of a cluster to its worker too, but not those of a flow.
-    let of_worker = match (Deployment::of(flow), &rules.facts.properties) {
+    let of_worker = match (Deployment::detect(flow), &rules.facts.properties) {
         (Deployment::Dedicated, Some(file)) => file.value(&format!("{}.producer.max.request.size", flow.name.target)),
-        (Deployment::Dedicated, None) => flow.value(TARGET_SIZE_KEY),
+        (Deployment::Dedicated, None) => flow.setting(TARGET_SIZE_KEY),
         _ => None,
     };
-    let size = flow.value(OVERRIDE_SIZE_KEY).or(of_worker);
+    let size = flow.setting(OVERRIDE_SIZE_KEY).or(of_worker);
     size.and_then(|text| text.parse().ok()).unwrap_or(DEFAULT_MAX_REQUEST_SIZE)
 }
 
-/// Returns the copied topics that have their own `max.message.bytes`, with its value.
-fn large_topics<'a>(rules: &Rules<'a>, flow: &Flow) -> Vec<(&'a str, i64)> {
+/// Returns the copied topics that set `max.message.bytes`, with its value.
+fn topics_with_own_size_limit<'a>(rules: &LintRun<'a>, flow: &Flow) -> Vec<(&'a str, i64)> {
     let Some(source) = rules.cluster(&flow.name.source) else {
         return Vec::new();
     };
-    let topics = source.topics().into_iter().filter_map(|topic| {
-        let size = source.topic_config(topic, "max.message.bytes")?;
-        let is_copied = InternalTopic::of(topic).is_none() && flow.copies(topic);
+    let topics = source.topic_names().into_iter().filter_map(|topic| {
+        let size = source.own_topic_setting(topic, "max.message.bytes")?;
+        let is_copied = InternalTopic::from_name(topic).is_none() && flow.copies_topic(topic);
         if is_copied { Some((topic, size.parse().ok()?)) } else { None }
     });
     topics.collect()

@@ -1,6 +1,5 @@
-//! Runs the lint rules for MirrorMaker 2, and collects their findings.
-//!
-//! A rule that lacks a fact is skipped, and the report names the missing fact.
+//! Runs the lint rules for MirrorMaker 2's *flows*, each of which copies one cluster to another, and collects their
+//! findings. A rule that lacks a fact is skipped, and the report names the missing fact.
 
 mod config;
 mod copies;
@@ -15,17 +14,16 @@ use std::collections::BTreeSet;
 
 use crate::mirror::facts::{MirrorClusterFacts, MirrorFacts};
 use crate::mirror::flow::{Flow, FlowName, FlowState};
-use crate::mirror::known_flows::{VersionSource, version_of};
+use crate::mirror::known_flows::{VersionSource, mirror_maker_version};
 use crate::terms::Order;
 
-pub(crate) use config::POLICY_SPLIT;
+pub(crate) use config::POLICY_SPLIT_CODE;
 
 /// The next steps that rules in several modules share.
 const NEXT_AFTER_RECOPY: &str = "Make sure that consumers on the target can handle duplicates.";
 const NEXT_AFTER_OTHER_WRITER: &str =
     "Find the producer and revoke its write access. Translated offsets there skip records.";
 
-/// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum LintSeverity {
     /// Replication does not work, or records are lost.
@@ -45,7 +43,7 @@ pub struct Lint {
     pub place: Option<String>,
     /// The problem and its consequence.
     pub text: String,
-    pub next: String,
+    pub next_step: String,
 }
 
 impl Lint {
@@ -59,36 +57,33 @@ impl Lint {
     }
 }
 
-/// A rule that was skipped because a fact is missing.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SkippedLint {
     pub code: &'static str,
-    pub missing: String,
+    pub missing_fact: String,
 }
 
-/// The result of all rules.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LintReport {
     /// The findings, most severe first.
     pub lints: Vec<Lint>,
-    pub silent: BTreeSet<SkippedLint>,
+    pub skipped: BTreeSet<SkippedLint>,
 }
 
 /// The inputs of the lint rules and the report that they add to.
-struct Rules<'a> {
+struct LintRun<'a> {
     facts: &'a MirrorFacts,
     flows: &'a [Flow],
     is_version_given: bool,
     report: LintReport,
 }
 
-impl<'a> Rules<'a> {
+impl<'a> LintRun<'a> {
     /// Reports a finding that concerns no single flow.
     fn add(&mut self, code: &'static str, place: Option<String>, text: impl Into<String>, next: impl Into<String>) {
-        self.report.lints.push(Lint { code, flow: None, place, text: text.into(), next: next.into() });
+        self.report.lints.push(Lint { code, flow: None, place, text: text.into(), next_step: next.into() });
     }
 
-    /// Reports a finding about `flow`.
     fn add_for_flow(
         &mut self,
         code: &'static str,
@@ -98,14 +93,14 @@ impl<'a> Rules<'a> {
         next: impl Into<String>,
     ) {
         let flow = Some(flow.name.clone());
-        self.report.lints.push(Lint { code, flow, place, text: text.into(), next: next.into() });
+        self.report.lints.push(Lint { code, flow, place, text: text.into(), next_step: next.into() });
     }
 
     /// Records that the rules `codes` were skipped because the fact `missing` is unknown.
     fn skip(&mut self, codes: &[&'static str], missing: impl Into<String>) {
         let missing = missing.into();
         for code in codes {
-            self.report.silent.insert(SkippedLint { code, missing: missing.clone() });
+            self.report.skipped.insert(SkippedLint { code, missing_fact: missing.clone() });
         }
     }
 
@@ -114,14 +109,15 @@ impl<'a> Rules<'a> {
         self.skip(codes, format!("the topics of {alias} (pass its log dirs)"));
     }
 
-    /// Returns the flows that copy records.
-    fn active(&self) -> impl Iterator<Item = &'a Flow> + use<'a> {
+    fn active_flows(&self) -> impl Iterator<Item = &'a Flow> + use<'a> {
         self.flows.iter().filter(|flow| flow.state == FlowState::Active)
     }
 
     /// Returns how the version of `flow` is known.
     fn version_source(&self, flow: &Flow) -> VersionSource {
-        version_of(self.cluster(&flow.name.target), self.is_version_given.then_some(flow.version)).1
+        let (_, source) =
+            mirror_maker_version(self.cluster(&flow.name.target), self.is_version_given.then_some(flow.version));
+        source
     }
 
     fn cluster(&self, alias: &str) -> Option<&'a MirrorClusterFacts> {
@@ -134,9 +130,9 @@ pub fn lint(facts: &MirrorFacts, flows: &[Flow]) -> LintReport {
     lint_with_version(facts, flows, true)
 }
 
-/// Applies every rule. A version that is neither given nor reported is unknown.
+/// Applies every rule. Unless `is_version_given`, a version that the connectors do not report counts as unknown.
 pub(crate) fn lint_with_version(facts: &MirrorFacts, flows: &[Flow], is_version_given: bool) -> LintReport {
-    let mut rules = Rules { facts, flows, is_version_given, report: LintReport::default() };
+    let mut rules = LintRun { facts, flows, is_version_given, report: LintReport::default() };
     keys::apply(&mut rules);
     config::apply(&mut rules);
     names::apply(&mut rules);

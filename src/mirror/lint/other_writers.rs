@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{NEXT_AFTER_OTHER_WRITER, NEXT_AFTER_RECOPY, Rules};
+use super::{LintRun, NEXT_AFTER_OTHER_WRITER, NEXT_AFTER_RECOPY};
 use crate::format::quantity::short_list;
-use crate::mirror::copy_inspection::{CopyFact, UnlikeFact};
+use crate::mirror::copy_inspection::{CopyFact, SourceComparison};
 use crate::mirror::facts::MirrorClusterFacts;
 use crate::mirror::flow::Flow;
 use crate::mirror::lag::{PartitionLag, flow_status};
@@ -17,36 +17,37 @@ use crate::terms::CommandLine;
 /// The number of producers that a message lists. The rest are counted.
 const MAX_LISTED: usize = 4;
 /// A part of the transactional id of every MirrorMaker 2 source task, whatever the worker's group.
-const OWN_ID: &str = "MirrorSourceConnector-";
-const NEXT: &str = "Find the producer with kafka-transactions.sh describe-producers, and give it its own topic.";
+const OWN_TRANSACTIONAL_ID_PART: &str = "MirrorSourceConnector-";
+const NEXT_FIND_PRODUCER: &str =
+    "Find the producer with kafka-transactions.sh describe-producers, and give it its own topic.";
 
-pub(super) fn apply(rules: &mut Rules<'_>) {
-    for flow in rules.active() {
+pub(super) fn apply(rules: &mut LintRun<'_>) {
+    for flow in rules.active_flows() {
         let Some(target) = rules.cluster(&flow.name.target) else {
-            no_records(rules, &flow.name.target);
+            skip_without_records(rules, &flow.name.target);
             continue;
         };
-        let own = OwnProducers::of(rules, flow, target);
+        let own = OwnProducers::identify(rules, flow, target);
         for lag in flow_status(rules.facts, flow).partitions {
-            let (Some(remote), Some(_)) = (&lag.remote_topic, lag.target) else {
+            let (Some(remote), Some(_)) = (&lag.remote_topic, lag.target_range) else {
                 continue;
             };
             let copy = target.copies.get(remote).and_then(|copies| copies.get(&lag.partition));
             let place = format!("{remote}-{}", lag.partition);
-            let is_foreign = producers(rules, flow, &own, target, &lag, copy, &place);
+            let has_other_writer = check_producers(rules, flow, &own, target, &lag, copy, &place);
             if let Some(copy) = copy {
-                codecs(rules, flow, target.topic_setting(remote, "compression.type"), copy, &place);
+                check_codecs(rules, flow, target.effective_topic_setting(remote, "compression.type"), copy, &place);
             }
             let syncs = partition_syncs(rules.facts, flow, &lag.topic, lag.partition).flatten();
             let events = syncs.into_iter().flat_map(|syncs| &syncs.events);
             for event in events.filter(|event| event.kind == SyncEventKind::Excess) {
-                excess(rules, flow, &own, &lag, copy, event, is_foreign);
+                check_excess(rules, flow, &own, &lag, copy, event, has_other_writer);
             }
         }
     }
 }
 
-fn no_records(rules: &mut Rules<'_>, alias: &str) {
+fn skip_without_records(rules: &mut LintRun<'_>, alias: &str) {
     let missing =
         format!("the records of the remote topics on {alias} (pass its log dirs or --cluster {alias}=HOST:PORT)");
     rules.skip(&["E-FOREIGN"], missing);
@@ -62,22 +63,22 @@ struct OwnProducers<'a> {
 }
 
 impl<'a> OwnProducers<'a> {
-    fn of(rules: &Rules<'a>, flow: &Flow, target: &'a MirrorClusterFacts) -> Self {
+    fn identify(rules: &LintRun<'a>, flow: &Flow, target: &'a MirrorClusterFacts) -> Self {
         let file = rules.facts.properties.as_ref();
         let is_true =
             |key: &str| file.and_then(|file| file.value(key)).is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        let idempotent = [
+        let idempotence_keys = [
             format!("{}.producer.enable.idempotence", flow.name.target),
             format!("{}.producer.override.enable.idempotence", flow.name),
         ];
         let ids = target.transactional_ids.as_ref();
         let by_ids = ids.and_then(|ids| {
-            let has = ids.by_producer.values().any(|id| id.contains(OWN_ID));
-            (has || ids.complete).then_some(has)
+            let has_own_id = ids.by_producer.values().any(|id| id.contains(OWN_TRANSACTIONAL_ID_PART));
+            (has_own_id || ids.complete).then_some(has_own_id)
         });
         let by_file = file.map(|file| flow.has_exactly_once(file));
         // A `true` from either wins, and then a `false`.
-        Self { exactly_once: by_file.max(by_ids), idempotent: idempotent.iter().any(|key| is_true(key)), ids }
+        Self { exactly_once: by_file.max(by_ids), idempotent: idempotence_keys.iter().any(|key| is_true(key)), ids }
     }
 
     /// Returns whether a producer is not MirrorMaker 2's; `None` if it is unknown.
@@ -85,9 +86,9 @@ impl<'a> OwnProducers<'a> {
         if self.idempotent {
             return None;
         }
-        let named = self.ids.and_then(|ids| ids.by_producer.get(&producer));
-        match (named, self.exactly_once) {
-            (Some(id), _) => Some(!id.contains(OWN_ID)),
+        let transactional_id = self.ids.and_then(|ids| ids.by_producer.get(&producer));
+        match (transactional_id, self.exactly_once) {
+            (Some(id), _) => Some(!id.contains(OWN_TRANSACTIONAL_ID_PART)),
             (None, Some(false)) => Some(true),
             // Compaction may have removed an earlier id of MirrorMaker 2 itself.
             (None, _) => None,
@@ -96,8 +97,8 @@ impl<'a> OwnProducers<'a> {
 }
 
 /// Reports evidence of another producer. Returns whether there is any.
-fn producers(
-    rules: &mut Rules<'_>,
+fn check_producers(
+    rules: &mut LintRun<'_>,
     flow: &Flow,
     own: &OwnProducers<'_>,
     target: &MirrorClusterFacts,
@@ -109,7 +110,7 @@ fn producers(
     let of_topic = lag.remote_topic.as_ref().and_then(|remote| target.live.as_ref()?.producers.get(remote));
     let reported = of_topic.and_then(|partitions| partitions.get(&lag.partition));
     if copy.is_none() && reported.is_none() {
-        no_records(rules, alias);
+        skip_without_records(rules, alias);
         return false;
     }
     let on_disk = copy.into_iter().flat_map(|copy| &copy.producers);
@@ -119,11 +120,11 @@ fn producers(
     });
     let on_leader = reported.into_iter().flatten();
     let on_leader = on_leader.map(|producer| (producer.producer_id.0, format!("id {}", producer.producer_id)));
-    let mut seen = BTreeSet::new();
-    let mut foreign = vec![];
+    let mut listed_ids = BTreeSet::new();
+    let mut foreign_ids = vec![];
     for (id, label) in on_disk.chain(on_leader) {
         match own.is_foreign(id) {
-            Some(true) if seen.insert(id) => foreign.push(label),
+            Some(true) if listed_ids.insert(id) => foreign_ids.push(label),
             Some(_) => {}
             None => {
                 let missing = format!(
@@ -135,15 +136,15 @@ fn producers(
         }
     }
     let mut evidence = vec![];
-    if !foreign.is_empty() {
-        let whose = if own.exactly_once == Some(true) {
+    if !foreign_ids.is_empty() {
+        let kind = if own.exactly_once == Some(true) {
             "other than MirrorMaker 2"
         } else {
             "with an id (MirrorMaker 2 has none)"
         };
-        evidence.push(format!("a producer {whose} wrote to the topic ({})", short_list(&foreign, MAX_LISTED)));
+        evidence.push(format!("a producer {kind} wrote to the topic ({})", short_list(&foreign_ids, MAX_LISTED)));
     }
-    if let Some(UnlikeFact { compared, unlike: unlike @ 1.., first }) = copy.and_then(|copy| copy.unlike) {
+    if let Some(SourceComparison { compared, unlike: unlike @ 1.., first }) = copy.and_then(|copy| copy.unlike) {
         let source = &flow.name.source;
         let first = first.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string());
         evidence.push(format!("{unlike} of {compared} records have no match on {source}, the first at offset {first}"));
@@ -152,16 +153,17 @@ fn producers(
         return false;
     }
     let text = format!("Offsets cannot be translated after a foreign write: {}.", evidence.join("; "));
-    rules.add_for_flow("E-FOREIGN", flow, Some(place.to_owned()), text, NEXT);
+    rules.add_for_flow("E-FOREIGN", flow, Some(place.to_owned()), text, NEXT_FIND_PRODUCER);
     true
 }
 
-/// Reports batches with a codec other than MirrorMaker 2's. This is weak evidence. `by_broker` is the topic's codec.
-fn codecs(rules: &mut Rules<'_>, flow: &Flow, by_broker: Option<&str>, copy: &CopyFact, place: &str) {
+/// Reports batches with a codec other than MirrorMaker 2's. This is weak evidence, and none at all if the broker
+/// compresses the batches again with `topic_codec`.
+fn check_codecs(rules: &mut LintRun<'_>, flow: &Flow, topic_codec: Option<&str>, copy: &CopyFact, place: &str) {
     let Some(file) = &rules.facts.properties else {
         return rules.skip(&["I-CODEC"], "MirrorMaker 2's compression type (pass --mm2 FILE)");
     };
-    if by_broker.is_some_and(|codec| codec != "producer") {
+    if topic_codec.is_some_and(|codec| codec != "producer") {
         return;
     }
     let keys = [
@@ -170,41 +172,41 @@ fn codecs(rules: &mut Rules<'_>, flow: &Flow, by_broker: Option<&str>, copy: &Co
     ];
     let configured = keys.iter().find_map(|key| file.value(key)).unwrap_or("none");
     // A producer does not compress a batch that would not get smaller.
-    let others = copy.codecs.iter().map(String::as_str);
-    let others: Vec<&str> = others.filter(|codec| *codec != configured && *codec != "none").collect();
+    let codecs = copy.codecs.iter().map(String::as_str);
+    let others: Vec<&str> = codecs.filter(|codec| *codec != configured && *codec != "none").collect();
     if !others.is_empty() {
         let text = format!(
             "Some batches are compressed with {}, but MirrorMaker 2 is set to {configured}. \
              Either the setting changed or another producer wrote them.",
             others.join(", ")
         );
-        rules.add_for_flow("I-CODEC", flow, Some(place.to_owned()), text, NEXT);
+        rules.add_for_flow("I-CODEC", flow, Some(place.to_owned()), text, NEXT_FIND_PRODUCER);
     }
 }
 
 /// Reports more records on the target than on the source between two syncs. They are duplicates from a restart, or
 /// another producer's.
-fn excess(
-    rules: &mut Rules<'_>,
+fn check_excess(
+    rules: &mut LintRun<'_>,
     flow: &Flow,
     own: &OwnProducers<'_>,
     lag: &PartitionLag,
     copy: Option<&CopyFact>,
     event: &SyncEvent,
-    is_foreign: bool,
+    has_other_writer: bool,
 ) {
     let SyncEvent { before, after, .. } = *event;
-    let up = after.upstream.0.saturating_sub(before.upstream.0);
-    let down = after.downstream.0.saturating_sub(before.downstream.0);
+    let source_advance = after.upstream.0.saturating_sub(before.upstream.0);
+    let target_advance = after.downstream.0.saturating_sub(before.downstream.0);
     let analysis = copy.and_then(|copy| copy.excesses.get(&after.downstream.0));
     let markers = analysis.map_or(0, |analysis| i64::try_from(analysis.markers).unwrap_or(i64::MAX));
-    let more = down.saturating_sub(up).saturating_sub(markers);
+    let extra = target_advance.saturating_sub(source_advance).saturating_sub(markers);
     // Each flush of an exactly-once task writes a marker, and only the batches show how many there are.
-    if more <= 0 || (analysis.is_none() && own.exactly_once == Some(true)) {
+    if extra <= 0 || (analysis.is_none() && own.exactly_once == Some(true)) {
         return;
     }
     let text = format!(
-        "Between the syncs ({},{}) and ({},{}), the target received {more} more records than the \
+        "Between the syncs ({},{}) and ({},{}), the target received {extra} more records than the \
          source had",
         before.upstream, before.downstream, after.upstream, after.downstream
     );
@@ -212,7 +214,8 @@ fn excess(
         Some(analysis) if analysis.copied_again => {
             ("I-RECOPY", "They are duplicates: a task restarted and copied them again", NEXT_AFTER_RECOPY)
         }
-        Some(_) if is_foreign => return,
+        // `check_producers` has reported the writer already.
+        Some(_) if has_other_writer => return,
         Some(_) => ("W-FOREIGN-ARITH", "They are not duplicates: another producer wrote them", NEXT_AFTER_OTHER_WRITER),
         None => (
             "I-EXCESS",

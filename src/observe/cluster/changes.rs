@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::focus::concerns;
+use super::focus::partition_concerns_broker;
 use super::sample::ClusterSample;
 use crate::format::quantity::counted;
 use crate::observe::notice::{ChangeNotice, log_notice};
@@ -13,8 +13,8 @@ use crate::observe::notice::{ChangeNotice, log_notice};
 /// The state of the cluster as it was last logged.
 #[derive(Debug, Default)]
 pub(super) struct ClusterChanges {
-    /// Only the partitions that concern this broker are counted.
-    pub(super) focus: Option<i32>,
+    /// If set, only the partitions that have a replica on this broker or have no leader are counted.
+    pub(super) focused_broker: Option<i32>,
     /// The listed brokers; `None` before the first sample.
     brokers: Option<BTreeSet<i32>>,
     unresponsive: BTreeSet<i32>,
@@ -24,15 +24,15 @@ pub(super) struct ClusterChanges {
 }
 
 impl ClusterChanges {
-    pub(super) fn log(&mut self, sample: &ClusterSample) {
+    pub(super) fn log_changes(&mut self, sample: &ClusterSample) {
         let is_first = self.brokers.is_none();
-        let notices = self.notices(sample);
+        let notices = self.update(sample);
         if is_first || !notices.is_empty() {
             tracing::debug!(
                 target: "cluster",
                 brokers = sample.brokers.len(),
                 partitions = sample.metadata.partitions.len(),
-                requests = sample.requests,
+                requests = sample.request_count,
                 took_ms = sample.took_ms,
                 "Sampled the cluster."
             );
@@ -42,7 +42,7 @@ impl ClusterChanges {
         }
     }
 
-    fn notices(&mut self, sample: &ClusterSample) -> Vec<ChangeNotice> {
+    fn update(&mut self, sample: &ClusterSample) -> Vec<ChangeNotice> {
         let mut notices = Vec::new();
         self.compare_brokers(sample, &mut notices);
         self.compare_log_dirs(sample, &mut notices);
@@ -52,11 +52,11 @@ impl ClusterChanges {
 
     fn compare_brokers(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
         let listed: BTreeSet<i32> = sample.brokers.keys().copied().collect();
-        if let Some(before) = &self.brokers {
-            for id in before.difference(&listed) {
+        if let Some(previous) = &self.brokers {
+            for id in previous.difference(&listed) {
                 notices.push(ChangeNotice::Warning(format!("Broker {id} has left the cluster: it is down or fenced.")));
             }
-            for id in listed.difference(before) {
+            for id in listed.difference(previous) {
                 notices.push(ChangeNotice::Info(format!("Broker {id} has joined the cluster.")));
             }
         }
@@ -95,15 +95,16 @@ impl ClusterChanges {
     /// ACLs may hide topics, so the texts speak only of the partitions that krescue sees.
     fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
         let all = sample.metadata.partitions.values();
-        let partitions = all.filter(|partition| concerns(self.focus, &partition.replicas, partition.leader));
+        let partitions = all
+            .filter(|partition| partition_concerns_broker(self.focused_broker, &partition.replicas, partition.leader));
         let leaderless = partitions.clone().filter(|partition| partition.leader.is_none()).count();
         let under_replicated = partitions.filter(|partition| partition.isr.len() < partition.replicas.len()).count();
-        for (before, now, problem) in [
+        for (last_count, count, problem) in [
             (&mut self.leaderless, leaderless, "leaderless partition"),
             (&mut self.under_replicated, under_replicated, "under-replicated partition"),
         ] {
-            match (std::mem::replace(before, now), now) {
-                (0, 1..) => notices.push(ChangeNotice::Warning(format!("krescue sees {}.", counted(now, problem)))),
+            match (std::mem::replace(last_count, count), count) {
+                (0, 1..) => notices.push(ChangeNotice::Warning(format!("krescue sees {}.", counted(count, problem)))),
                 (1.., 0) => notices.push(ChangeNotice::Info(format!("krescue no longer sees any {problem}."))),
                 _ => {}
             }
@@ -142,26 +143,27 @@ mod tests {
         let mut changes = ClusterChanges::default();
         let healthy = sample(&[1, 2], &[1, 2]);
         let down = sample(&[1], &[1]);
-        assert_eq!(changes.notices(&healthy), []);
-        assert!(matches!(changes.notices(&down)[..], [ChangeNotice::Warning(_), ChangeNotice::Warning(_)]));
-        assert_eq!(changes.notices(&down), []);
-        assert!(matches!(changes.notices(&healthy)[..], [ChangeNotice::Info(_), ChangeNotice::Info(_)]));
-        assert_eq!(changes.notices(&healthy), []);
+        assert_eq!(changes.update(&healthy), []);
+        assert!(matches!(changes.update(&down)[..], [ChangeNotice::Warning(_), ChangeNotice::Warning(_)]));
+        assert_eq!(changes.update(&down), []);
+        assert!(matches!(changes.update(&healthy)[..], [ChangeNotice::Info(_), ChangeNotice::Info(_)]));
+        assert_eq!(changes.update(&healthy), []);
     }
 
     #[test]
     fn an_unreported_log_dir_is_not_called_online() {
         let with_dir = |error: Option<KafkaError>| {
             let mut sample = sample(&[1, 2], &[1, 2]);
-            let dir = LogDirReport { path: "/d".into(), error, total: None, usable: None, replicas: Vec::new() };
+            let dir =
+                LogDirReport { path: "/d".into(), error, total_bytes: None, usable_bytes: None, replicas: Vec::new() };
             sample.brokers.get_mut(&2).unwrap().log_dirs = Some(vec![dir]);
             sample
         };
         let mut changes = ClusterChanges::default();
         let offline = with_dir(Some(KafkaError(56)));
-        assert!(matches!(changes.notices(&offline)[..], [ChangeNotice::Warning(_)]));
-        assert_eq!(changes.notices(&sample(&[1, 2], &[1, 2])), []);
-        assert_eq!(changes.notices(&offline), []);
-        assert!(matches!(changes.notices(&with_dir(None))[..], [ChangeNotice::Info(_)]));
+        assert!(matches!(changes.update(&offline)[..], [ChangeNotice::Warning(_)]));
+        assert_eq!(changes.update(&sample(&[1, 2], &[1, 2])), []);
+        assert_eq!(changes.update(&offline), []);
+        assert!(matches!(changes.update(&with_dir(None))[..], [ChangeNotice::Info(_)]));
     }
 }

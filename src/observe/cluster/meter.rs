@@ -7,16 +7,15 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::changes::ClusterChanges;
 use super::estimator::{BacklogMeter, BurstEstimator};
-use super::row::{InSyncIn, LagCause, ReplicaRow};
-use super::sample::{ClusterSample, ReplicaSample, lists_replica};
+use super::row::{InSyncEstimate, LagCause, ReplicaRow};
+use super::sample::{ClusterSample, ReplicaSample, throttle_list_has_replica};
 use crate::log::catch_up::{FollowerEnd, FollowerPart, LeaderOnDisk, bytes_to_fetch};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
-/// The window of the rates in milliseconds.
-const WINDOW_MS: i64 = 15_000;
+const RATE_WINDOW_MS: i64 = 15_000;
 /// How long something must last before it is called a cause, in ms: longer than `replica.lag.time.max.ms / 2`, after
 /// which a leader checks its ISR again.
-const LASTING_MS: i64 = 20_000;
+const MIN_CAUSE_DURATION_MS: i64 = 20_000;
 
 /// The number of points kept for one log. Beyond it, every second point is dropped, so old history is coarse.
 const MAX_HISTORY_POINTS: usize = 96;
@@ -25,41 +24,43 @@ const MAX_HISTORY_POINTS: usize = 96;
 #[derive(Debug, Default)]
 pub struct ReplicaMeter {
     tracks: BTreeMap<(TopicPartition, i32), Track>,
+    // Estimates from the summed lag of a broker's replicas, because they share its fetchers and its throttle.
     backlogs: BacklogMeter,
     changes: ClusterChanges,
 }
 
+/// The recent samples of one replica.
 #[derive(Debug, Default)]
 struct Track {
-    ends: VecDeque<(Timestamp, Offset)>,
-    bytes: VecDeque<(Timestamp, u64)>,
+    log_ends: VecDeque<(Timestamp, Offset)>,
+    sizes: VecDeque<(Timestamp, u64)>,
     /// Its log end offsets beyond the window of the rates.
     history: EndHistory,
-    /// The fetch bursts, measured in records and in bytes.
+    /// A throttled follower fetches in *bursts* with pauses between them. These measure them in records and in bytes.
     record_bursts: BurstEstimator,
     byte_bursts: BurstEstimator,
-    moving: MoveMeter,
+    dir_move: DirMoveMeter,
     /// The time since which its log end offset has not moved.
     stalled_since: Option<Timestamp>,
-    /// The time since which it has had no lag.
     no_lag_since: Option<Timestamp>,
 }
 
 impl ReplicaMeter {
-    /// Creates a meter whose samples always have the partitions that concern `broker`, and at times the others.
-    pub(crate) fn of_broker(broker: Option<i32>) -> Self {
+    /// Creates a meter that watches `broker`. Its samples may leave out the partitions that do not concern that broker.
+    pub(crate) fn focused_on(broker: Option<i32>) -> Self {
         let mut meter = Self::default();
-        meter.changes.focus = broker;
+        meter.changes.focused_broker = broker;
         meter
     }
 
     /// Takes a sample and returns a row for each replica, in the order of partitions and then of replicas.
-    pub fn take(&mut self, sample: &ClusterSample) -> Vec<ReplicaRow> {
-        self.changes.log(sample);
-        let replicas = sample.metadata.partitions.iter();
-        let keys = replicas
-            .flat_map(|(partition, known)| known.replicas.iter().map(move |broker| (partition.clone(), *broker)));
-        let keys: Vec<_> = keys.collect();
+    pub fn add_sample(&mut self, sample: &ClusterSample) -> Vec<ReplicaRow> {
+        self.changes.log_changes(sample);
+        let partitions = sample.metadata.partitions.iter();
+        let keys: Vec<_> = partitions
+            .flat_map(|(partition, state)| state.replicas.iter().map(move |broker| (partition.clone(), *broker)))
+            .collect();
+        // The tracks of replicas that are no longer assigned are dropped.
         let mut tracks = BTreeMap::new();
         for key in &keys {
             let mut track = self.tracks.remove(key).unwrap_or_default();
@@ -67,49 +68,50 @@ impl ReplicaMeter {
             tracks.insert(key.clone(), track);
         }
         self.tracks = tracks;
-        let mut rows: Vec<_> = keys.iter().filter_map(|key| self.row(sample, key)).collect();
-        let appended: Vec<_> = rows.iter().map(|row| self.appended_bytes(row)).collect();
-        for (row, appended) in rows.iter_mut().zip(appended) {
+        let mut rows: Vec<_> = keys.iter().filter_map(|key| self.build_row(sample, key)).collect();
+        let leader_rates: Vec<_> = rows.iter().map(|row| self.leader_bytes_per_s(row)).collect();
+        for (row, leader_rate) in rows.iter_mut().zip(leader_rates) {
             let key = (row.partition.clone(), row.broker);
             if let Some(track) = self.tracks.get_mut(&key) {
                 track.no_lag_since = (row.lag_records == Some(0)).then(|| track.no_lag_since.unwrap_or(sample.at));
-                row.causes = causes(row, track, sample);
-                row.in_sync_in = in_sync_in(row, track, appended);
+                row.causes = lag_causes(row, track, sample);
+                row.in_sync_in = in_sync_in(row, track, leader_rate);
             }
         }
-        self.backlogs.estimate(sample.at, &mut rows, self.changes.focus);
+        self.backlogs.update_estimates(sample.at, &mut rows, self.changes.focused_broker);
         rows
     }
 
-    /// Returns the bytes a second that the leader of a row's partition appends; `None` before the second sample.
-    fn appended_bytes(&self, row: &ReplicaRow) -> Option<f64> {
+    fn leader_bytes_per_s(&self, row: &ReplicaRow) -> Option<f64> {
         let key = (row.partition.clone(), row.leader?);
-        rate(&self.tracks.get(&key)?.bytes, i64_of)
+        rate_per_s(&self.tracks.get(&key)?.sizes, saturating_i64)
     }
 
-    fn row(&self, sample: &ClusterSample, key: &(TopicPartition, i32)) -> Option<ReplicaRow> {
+    /// Builds the row of a replica, still without its causes and its estimate.
+    fn build_row(&self, sample: &ClusterSample, key: &(TopicPartition, i32)) -> Option<ReplicaRow> {
         let (partition, broker) = key;
-        let known = sample.metadata.partitions.get(partition)?;
-        let none = ReplicaSample::default();
-        let replica = sample.replicas.get(key).unwrap_or(&none);
-        let leader_key = known.leader.map(|leader| (partition.clone(), leader));
+        let state = sample.metadata.partitions.get(partition)?;
+        let no_answer = ReplicaSample::default();
+        let replica = sample.replicas.get(key).unwrap_or(&no_answer);
+        let leader_key = state.leader.map(|leader| (partition.clone(), leader));
         let leader = leader_key.as_ref().and_then(|key| sample.replicas.get(key));
         let track = self.tracks.get(key);
         let leader_track = leader_key.as_ref().and_then(|key| self.tracks.get(key));
-        let is_leader = known.leader == Some(*broker);
-        let lag_of = |end: Option<(Offset, Timestamp)>| {
-            let ahead = end?.0.0.saturating_sub(replica.log_end?.0.0);
-            Some(u64::try_from(ahead).unwrap_or(0))
+        let is_leader = state.leader == Some(*broker);
+        let lag_to = |leader_end: Option<(Offset, Timestamp)>| {
+            let ((leader_end, _), (own_end, _)) = leader_end.zip(replica.log_end)?;
+            Some(u64::try_from(leader_end.0.saturating_sub(own_end.0)).unwrap_or(0))
         };
+        // The leader is asked before and after its followers. Its two answers give the least and the most lag.
         let (lag_records, lag_records_most) = if is_leader {
             let zero = replica.log_end.map(|_| 0);
             (zero, zero)
         } else {
-            let after = leader.and_then(|leader| leader.log_end_after.or(leader.log_end));
-            (lag_of(leader.and_then(|leader| leader.log_end)), lag_of(after))
+            let later_end = leader.and_then(|leader| leader.log_end_after_followers.or(leader.log_end));
+            (lag_to(leader.and_then(|leader| leader.log_end)), lag_to(later_end))
         };
         let (lag_bytes, lag_bytes_exact) = lag_bytes(replica, leader, lag_records);
-        let leader_records_per_s = leader_track.and_then(|track| rate(&track.ends, |end| end.0));
+        let leader_records_per_s = leader_track.and_then(|track| rate_per_s(&track.log_ends, |end| end.0));
         let (lag_ms, lag_ms_exact) =
             lag_ms(leader_track.map(|track| &track.history), replica.log_end, lag_records, leader_records_per_s);
         let min_isr = sample.configs.min_isr.get(&partition.topic);
@@ -117,30 +119,30 @@ impl ReplicaMeter {
         Some(ReplicaRow {
             partition: partition.clone(),
             broker: *broker,
-            leader: known.leader,
-            leader_epoch: known.leader_epoch,
-            replicas: known.replicas.clone(),
-            isr: known.isr.clone(),
-            eligible: known.eligible.clone(),
-            min_isr: min_isr.map(|minimum| minimum.min(known.replicas.len())),
-            offline: known.offline.contains(broker),
+            leader: state.leader,
+            leader_epoch: state.leader_epoch,
+            replicas: state.replicas.clone(),
+            isr: state.isr.clone(),
+            eligible: state.elr.clone(),
+            min_isr: min_isr.map(|minimum| minimum.min(state.replicas.len())),
+            offline: state.offline_replicas.contains(broker),
             log_end: replica.log_end.map(|(end, _)| end),
             log_end_at: replica.log_end.map(|(_, at)| at),
             log_start: replica.log_start,
             bytes: replica.bytes,
             dir: replica.dir.clone(),
-            moving: replica.moving.clone(),
-            moved_in_s: track.and_then(|track| track.moving.moved_in()),
+            moving: replica.dir_move.clone(),
+            moved_in_s: track.and_then(|track| track.dir_move.seconds_left()),
             lag_records,
             lag_records_most,
             lag_bytes,
             lag_bytes_exact,
             lag_ms,
             lag_ms_exact,
-            records_per_s: track.and_then(|track| rate(&track.ends, |end| end.0)),
-            bytes_per_s: track.and_then(|track| rate(&track.bytes, i64_of)),
+            records_per_s: track.and_then(|track| rate_per_s(&track.log_ends, |end| end.0)),
+            bytes_per_s: track.and_then(|track| rate_per_s(&track.sizes, saturating_i64)),
             leader_records_per_s,
-            in_sync_in: InSyncIn::Unknown,
+            in_sync_in: InSyncEstimate::Unknown,
             causes: Vec::new(),
         })
     }
@@ -149,17 +151,17 @@ impl ReplicaMeter {
 impl Track {
     fn note(&mut self, replica: &ReplicaSample, at: Timestamp) {
         if let Some((end, at)) = replica.log_end {
-            let last = self.ends.back().copied();
+            let last = self.log_ends.back().copied();
             // A rate across a truncation has no meaning.
             if last.is_some_and(|(_, last)| last > end) {
-                self.ends.clear();
-                self.bytes.clear();
+                self.log_ends.clear();
+                self.sizes.clear();
             }
             if self.stalled_since.is_none() || last.is_none_or(|(_, last)| last != end) {
                 self.stalled_since = Some(at);
             }
-            self.record_bursts.note(at, u64::try_from(end.0).unwrap_or(0));
-            push(&mut self.ends, at, end);
+            self.record_bursts.add_sample(at, u64::try_from(end.0).unwrap_or(0));
+            push_to_window(&mut self.log_ends, at, end);
             self.history.note(at, end);
         } else {
             // The time that a broker was down is no stall of its fetcher.
@@ -167,51 +169,51 @@ impl Track {
         }
         if let Some(bytes) = replica.bytes {
             // Retention has deleted segments in between.
-            if self.bytes.back().is_some_and(|(_, last)| *last > bytes) {
-                self.bytes.clear();
+            if self.sizes.back().is_some_and(|(_, last)| *last > bytes) {
+                self.sizes.clear();
             }
-            self.byte_bursts.note(at, bytes);
-            push(&mut self.bytes, at, bytes);
+            self.byte_bursts.add_sample(at, bytes);
+            push_to_window(&mut self.sizes, at, bytes);
         }
-        match &replica.moving {
-            Some((_, left)) => self.moving.note(at, *left),
-            None => self.moving = MoveMeter::default(),
+        match &replica.dir_move {
+            Some((_, left)) => self.dir_move.add_sample(at, *left),
+            None => self.dir_move = DirMoveMeter::default(),
         }
     }
 }
 
 /// Keeps the offsets that a move to another log dir has left, for each sample.
 #[derive(Debug, Default)]
-pub(crate) struct MoveMeter {
+pub(crate) struct DirMoveMeter {
     left: VecDeque<(Timestamp, i64)>,
 }
 
-impl MoveMeter {
-    pub(crate) fn note(&mut self, at: Timestamp, left: i64) {
-        push(&mut self.left, at, left);
+impl DirMoveMeter {
+    pub(crate) fn add_sample(&mut self, at: Timestamp, left: i64) {
+        push_to_window(&mut self.left, at, left);
     }
 
     /// Returns the seconds until nothing is left; `None` before the second sample, or while the move makes no progress.
-    pub(crate) fn moved_in(&self) -> Option<u64> {
+    pub(crate) fn seconds_left(&self) -> Option<u64> {
         let (_, left) = self.left.back()?;
-        seconds(u64::try_from(*left).ok()?, -rate(&self.left, |left| left)?)
+        seconds_at_rate(u64::try_from(*left).ok()?, -rate_per_s(&self.left, |left| left)?)
     }
 }
 
-fn i64_of(bytes: u64) -> i64 {
+fn saturating_i64(bytes: u64) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }
 
-fn push<T>(values: &mut VecDeque<(Timestamp, T)>, at: Timestamp, value: T) {
+fn push_to_window<T>(values: &mut VecDeque<(Timestamp, T)>, at: Timestamp, value: T) {
     values.push_back((at, value));
-    while values.len() > 2 && values.front().is_some_and(|(first, _)| at.0 - first.0 > WINDOW_MS) {
+    while values.len() > 2 && values.front().is_some_and(|(first, _)| at.0 - first.0 > RATE_WINDOW_MS) {
         values.pop_front();
     }
 }
 
 /// Returns the change a second over the window; `None` before the second sample.
 #[expect(clippy::cast_precision_loss, reason = "a rate is shown with two digits")]
-fn rate<T: Copy>(values: &VecDeque<(Timestamp, T)>, number: impl Fn(T) -> i64) -> Option<f64> {
+fn rate_per_s<T: Copy>(values: &VecDeque<(Timestamp, T)>, number: impl Fn(T) -> i64) -> Option<f64> {
     let (begin, first) = values.front()?;
     let (end, last) = values.back()?;
     let ms = end.0.saturating_sub(begin.0);
@@ -236,43 +238,44 @@ fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_record
 
 /// Estimates when a replica joins the ISR: from its fetch bursts if it has any, else from its fetch rate minus the
 /// leader's append rate. `row.causes` must be set already.
-fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> InSyncIn {
+fn in_sync_in(row: &ReplicaRow, track: &Track, leader_bytes_per_s: Option<f64>) -> InSyncEstimate {
     if row.is_in_sync() {
-        return InSyncIn::Now;
+        return InSyncEstimate::Now;
     }
-    let stuck = row.offline || row.leader.is_none();
-    let (Some(lag), false) = (row.lag_records, stuck) else {
-        return InSyncIn::Unknown;
-    };
-    let Some((takes, appends)) = row.records_per_s.zip(row.leader_records_per_s) else {
-        return InSyncIn::Unknown;
+    if row.offline || row.leader.is_none() {
+        return InSyncEstimate::Unknown;
+    }
+    let (Some(lag), Some(fetch_rate), Some(append_rate)) =
+        (row.lag_records, row.records_per_s, row.leader_records_per_s)
+    else {
+        return InSyncEstimate::Unknown;
     };
     if lag == 0 {
-        let lasts = row.causes.iter().any(|cause| matches!(cause, LagCause::NotTakenIn { .. }));
-        return if lasts { InSyncIn::Never } else { InSyncIn::Seconds(0) };
+        // `NotTakenIn`: it has had no lag for a while, but the leader does not add it to the ISR.
+        let is_kept_out = row.causes.iter().any(|cause| matches!(cause, LagCause::NotTakenIn { .. }));
+        return if is_kept_out { InSyncEstimate::Never } else { InSyncEstimate::Seconds(0) };
     }
     // A throttle counts bytes, but only records are exact if the two logs start at different offsets.
-    let bytes = if row.lag_bytes_exact { row.lag_bytes } else { None };
-    let by_bytes = bytes.zip(appended_bytes);
+    let exact_lag_bytes = if row.lag_bytes_exact { row.lag_bytes } else { None };
     if let Some(at) = row.log_end_at {
-        let bursts = match by_bytes {
-            Some((left, appended)) => track.byte_bursts.ends_in(left, appended, at),
-            None => track.record_bursts.ends_in(lag, appends, at),
+        let by_bursts = match exact_lag_bytes.zip(leader_bytes_per_s) {
+            Some((bytes, bytes_per_s)) => track.byte_bursts.estimate_catch_up(bytes, bytes_per_s, at),
+            None => track.record_bursts.estimate_catch_up(lag, append_rate, at),
         };
-        if let Some(estimate) = bursts {
+        if let Some(estimate) = by_bursts {
             return estimate;
         }
     }
     // After a pause, the rate counts from the end of the pause.
     let since = track.record_bursts.continuous_since();
-    let takes = since.and_then(|since| rate_since(&track.ends, since)).unwrap_or(takes);
-    seconds(lag, takes - appends).map_or(InSyncIn::Never, InSyncIn::Seconds)
+    let fetch_rate = since.and_then(|since| rate_since(&track.log_ends, since)).unwrap_or(fetch_rate);
+    seconds_at_rate(lag, fetch_rate - append_rate).map_or(InSyncEstimate::Never, InSyncEstimate::Seconds)
 }
 
 /// Returns the change a second over the part of the window after `since`.
 fn rate_since(values: &VecDeque<(Timestamp, Offset)>, since: Timestamp) -> Option<f64> {
     let newer = values.iter().filter(|(at, _)| *at >= since);
-    rate(&newer.copied().collect(), |end: Offset| end.0)
+    rate_per_s(&newer.copied().collect(), |end: Offset| end.0)
 }
 
 /// Returns how long `left` takes at `per_second`; `None` if it never ends.
@@ -282,99 +285,101 @@ fn rate_since(values: &VecDeque<(Timestamp, Offset)>, since: Timestamp) -> Optio
     clippy::cast_sign_loss,
     reason = "saturates; it is an estimate"
 )]
-pub(super) fn seconds(left: u64, per_second: f64) -> Option<u64> {
+pub(super) fn seconds_at_rate(left: u64, per_second: f64) -> Option<u64> {
     (per_second > 0.0).then(|| (left as f64 / per_second).ceil() as u64)
 }
 
 /// Returns why a replica lags or is out of sync, the most important cause first. A stall, and a replica that has no lag
-/// but stays outside the ISR, count only after `LASTING_MS`.
-fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<LagCause> {
+/// but stays outside the ISR, count only after `MIN_CAUSE_DURATION_MS`.
+fn lag_causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<LagCause> {
     let mut causes = Vec::new();
     if row.leader.is_none() {
         causes.push(LagCause::NoLeader);
     }
-    let is_listed = sample.metadata.is_online(row.broker);
-    let itself = sample.brokers.get(&row.broker);
-    if !is_listed {
-        causes.push(LagCause::BrokerGone);
-    } else if let Some(failure) = itself.and_then(|broker| broker.failure.clone()) {
-        causes.push(LagCause::NoAnswer { failure });
-    } else if row.offline {
-        let dirs = itself.and_then(|broker| broker.log_dirs.as_ref());
-        let mut gone = dirs.into_iter().flatten().filter(|dir| dir.error.is_some());
-        let dir = match (gone.next(), gone.next()) {
-            (Some(only), None) => Some(only.path.clone()),
-            _ => None,
-        };
-        causes.push(LagCause::DirOffline { dir });
-    } else if row.log_end.is_none()
-        && let Some(error) = sample.replicas.get(&(row.partition.clone(), row.broker)).and_then(|replica| replica.error)
-    {
-        causes.push(LagCause::Refused { error });
-    }
-    let leader_silent = row.leader.is_some_and(|leader| {
+    causes.extend(unavailability_cause(row, sample));
+    let is_leader_silent = row.leader.is_some_and(|leader| {
         leader != row.broker && sample.brokers.get(&leader).is_some_and(|broker| broker.failure.is_some())
     });
-    if leader_silent {
+    if is_leader_silent {
         causes.push(LagCause::LeaderSilent);
     }
     if row.is_leader() || (row.is_in_sync() && row.lag_records == Some(0)) {
         return causes;
     }
-    let is_exposed = !row.is_in_sync() && row.isr.len() <= 1;
-    if is_exposed && sample.configs.unclean.contains(&row.partition.topic) {
+    // An unclean election could choose this replica if the only in-sync one fails.
+    let may_be_elected = !row.is_in_sync() && row.isr.len() <= 1;
+    if may_be_elected && sample.configs.unclean_election_topics.contains(&row.partition.topic) {
         causes.push(LagCause::UncleanElection);
     }
-    if let Some(records) = ahead(row, sample) {
+    if let Some(records) = records_past_leader(row, sample) {
         causes.push(LagCause::AheadOfLeader { records });
     }
     if !row.is_in_sync()
-        && let Some(rate) = throttle(row, sample)
+        && let Some(rate) = throttle_rate(row, sample)
     {
         causes.push(LagCause::Throttled { rate });
     }
-    let since = |since: Option<Timestamp>| {
+    let seconds_if_lasting = |since: Option<Timestamp>| {
         let ms = sample.at.0.saturating_sub(since?.0);
-        (ms >= LASTING_MS).then(|| u64::try_from(ms / 1000).unwrap_or(0))
+        (ms >= MIN_CAUSE_DURATION_MS).then(|| u64::try_from(ms / 1000).unwrap_or(0))
     };
-    let lags = row.lag_records.is_some_and(|lag| lag > 0);
-    if lags
-        && row.log_end_at >= Some(sample.at)
-        && let Some(seconds) = since(track.stalled_since)
-    {
+    let has_answered_with_lag = row.lag_records > Some(0) && row.log_end_at >= Some(sample.at);
+    if has_answered_with_lag && let Some(seconds) = seconds_if_lasting(track.stalled_since) {
         causes.push(LagCause::StandsStill { seconds });
-    } else if let (true, false, Some(takes), Some(appends)) =
-        (lags, row.is_in_sync(), row.records_per_s, row.leader_records_per_s)
+    } else if row.is_catching_up()
+        && let (Some(takes), Some(appends)) = (row.records_per_s, row.leader_records_per_s)
         && takes > 0.0
         && takes <= appends
     {
         causes.push(LagCause::SlowerThanLeader { takes, appends });
     }
-    if !row.is_in_sync()
-        && !row.offline
-        && row.lag_records == Some(0)
-        && let Some(seconds) = since(track.no_lag_since)
-    {
+    let is_ready_for_isr = !row.is_in_sync() && !row.offline && row.lag_records == Some(0);
+    if is_ready_for_isr && let Some(seconds) = seconds_if_lasting(track.no_lag_since) {
         causes.push(LagCause::NotTakenIn { seconds });
     }
     causes
 }
 
+/// Returns why the replica's own broker does not serve it, if that is so.
+fn unavailability_cause(row: &ReplicaRow, sample: &ClusterSample) -> Option<LagCause> {
+    if !sample.metadata.is_online(row.broker) {
+        return Some(LagCause::BrokerGone);
+    }
+    let broker = sample.brokers.get(&row.broker);
+    if let Some(failure) = broker.and_then(|broker| broker.failure.clone()) {
+        return Some(LagCause::NoAnswer { failure });
+    }
+    if row.offline {
+        let dirs = broker.and_then(|broker| broker.log_dirs.as_ref());
+        let mut offline_dirs = dirs.into_iter().flatten().filter(|dir| dir.error.is_some());
+        let dir = match (offline_dirs.next(), offline_dirs.next()) {
+            (Some(only), None) => Some(only.path.clone()),
+            _ => None,
+        };
+        return Some(LagCause::DirOffline { dir });
+    }
+    if row.log_end.is_some() {
+        return None;
+    }
+    let error = sample.replicas.get(&(row.partition.clone(), row.broker))?.error?;
+    Some(LagCause::Refused { error })
+}
+
 /// Returns how many records of a follower are past its leader's log end, by the leader's later answer.
-fn ahead(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
+fn records_past_leader(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
     let leader = sample.replicas.get(&(row.partition.clone(), row.leader?))?;
-    let (end, _) = leader.log_end_after.or(leader.log_end)?;
+    let (end, _) = leader.log_end_after_followers.or(leader.log_end)?;
     let more = row.log_end?.0.checked_sub(end.0)?;
     u64::try_from(more).ok().filter(|more| *more > 0)
 }
 
-/// Returns the throttle of a replica, if one is set for it on either side.
-fn throttle(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
-    let (leaders, followers) = sample.configs.throttled.get(&row.partition.topic)?;
-    let named = |list: &str, broker| lists_replica(list, row.partition.partition, broker);
-    let of = |broker: i32| sample.configs.throttles.get(&broker).copied().unwrap_or_default();
-    let follower = named(followers, row.broker).then(|| of(row.broker).follower);
-    let leader = row.leader.filter(|leader| named(leaders, *leader)).map(|leader| of(leader).leader);
+/// Returns the lower of the throttles on the follower and on its leader, in bytes per second.
+fn throttle_rate(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
+    let (leaders, followers) = sample.configs.throttled_replica_lists.get(&row.partition.topic)?;
+    let is_listed = |list: &str, broker| throttle_list_has_replica(list, row.partition.partition, broker);
+    let rates_of = |broker: i32| sample.configs.broker_throttles.get(&broker).copied().unwrap_or_default();
+    let follower = is_listed(followers, row.broker).then(|| rates_of(row.broker).follower);
+    let leader = row.leader.filter(|leader| is_listed(leaders, *leader)).map(|leader| rates_of(leader).leader);
     // A list without a rate throttles nothing.
     follower.into_iter().chain(leader).flatten().min()
 }
@@ -392,19 +397,17 @@ impl EndHistory {
             self.points.clear();
         }
         // While nothing is appended, only the first and the last point matter.
-        let last = self.points.len();
-        if let Some(before) = last.checked_sub(2).and_then(|place| self.points.get(place))
-            && before.1 == end
-        {
+        if self.points.iter().nth_back(1).is_some_and(|(_, second_last)| *second_last == end) {
             self.points.pop_back();
         }
         self.points.push_back((at, end));
         if self.points.len() > MAX_HISTORY_POINTS {
-            let mut place = 0;
-            let newest = self.points.len() - 1;
+            // Keep every second point, and the newest.
+            let mut number = 0;
+            let count = self.points.len();
             self.points.retain(|_| {
-                place += 1;
-                place % 2 == 1 || place > newest
+                number += 1;
+                number % 2 == 1 || number == count
             });
         }
     }
@@ -412,30 +415,29 @@ impl EndHistory {
     /// Returns when the log ended at `end`, interpolated between two samples. It is `None` if the log was already
     /// longer at the first sample, or has never been that long.
     fn ended_at(&self, end: Offset) -> Option<Timestamp> {
-        let after = self.points.partition_point(|(_, of)| *of <= end);
-        let (from, first) = self.points.get(after.checked_sub(1)?)?;
-        let (to, last) = self.points.get(after)?;
-        let span = i128::from(last.0 - first.0).max(1);
-        let share = i128::from(to.0 - from.0) * i128::from(end.0 - first.0) / span;
-        Some(Timestamp(from.0 + i64::try_from(share).unwrap_or(0)))
+        let next_index = self.points.partition_point(|(_, offset)| *offset <= end);
+        let (earlier_at, earlier_end) = self.points.get(next_index.checked_sub(1)?)?;
+        let (later_at, later_end) = self.points.get(next_index)?;
+        let appended = i128::from(later_end.0 - earlier_end.0).max(1);
+        let elapsed_ms = i128::from(later_at.0 - earlier_at.0) * i128::from(end.0 - earlier_end.0) / appended;
+        Some(Timestamp(earlier_at.0 + i64::try_from(elapsed_ms).unwrap_or(0)))
     }
 }
 
-/// Returns the lag in ms, and whether it was observed rather than estimated. `own` is the replica's log end offset with
-/// the time of that answer, `lag` is in records, and `appends` is the leader's current rate in records per second.
+/// Returns the lag in ms, and whether it was observed rather than estimated from the current rate.
 fn lag_ms(
-    leader: Option<&EndHistory>,
-    own: Option<(Offset, Timestamp)>,
-    lag: Option<u64>,
-    appends: Option<f64>,
+    leader_history: Option<&EndHistory>,
+    log_end: Option<(Offset, Timestamp)>,
+    lag_records: Option<u64>,
+    leader_records_per_s: Option<f64>,
 ) -> (Option<u64>, bool) {
-    let (Some((end, at)), Some(lag)) = (own, lag) else {
+    let (Some((end, at)), Some(lag_records)) = (log_end, lag_records) else {
         return (None, false);
     };
-    if lag == 0 {
+    if lag_records == 0 {
         return (Some(0), true);
     }
-    if let Some(ended) = leader.and_then(|leader| leader.ended_at(end)) {
+    if let Some(ended) = leader_history.and_then(|history| history.ended_at(end)) {
         let ms = at.0.saturating_sub(ended.0);
         return (Some(u64::try_from(ms).unwrap_or(0)), true);
     }
@@ -445,9 +447,8 @@ fn lag_ms(
         clippy::cast_sign_loss,
         reason = "saturates; it is an estimate"
     )]
-    let by_rate = |appends: f64| (lag as f64 * 1000.0 / appends) as u64;
-    let appends = appends.filter(|appends| *appends > 0.0);
-    (appends.map(by_rate), false)
+    let at_rate = |rate: f64| (lag_records as f64 * 1000.0 / rate) as u64;
+    (leader_records_per_s.filter(|rate| *rate > 0.0).map(at_rate), false)
 }
 
 #[cfg(test)]
@@ -455,7 +456,7 @@ mod tests {
     use super::*;
     use crate::client::cluster::BrokerNode;
     use crate::client::{Address, ClusterMetadata, KafkaError, PartitionMetadata};
-    use crate::observe::cluster::Configs;
+    use crate::observe::cluster::ReplicationConfigs;
     use crate::observe::cluster::sample::{BrokerSample, Throttle};
     use crate::terms::LeaderEpoch;
 
@@ -466,7 +467,7 @@ mod tests {
         let node = |id| BrokerNode { id, address: Address::parse("h:1").unwrap(), rack: None };
         let replica = |end: i64| ReplicaSample {
             log_end: Some((Offset(end), at)),
-            log_end_after: Some((Offset(end), at)),
+            log_end_after_followers: Some((Offset(end), at)),
             log_start: Some(Offset(0)),
             bytes: Some(u64::try_from(end).unwrap() * 100),
             ..ReplicaSample::default()
@@ -486,13 +487,16 @@ mod tests {
             },
             brokers: BTreeMap::from([(1, BrokerSample::default()), (2, BrokerSample::default())]),
             replicas: BTreeMap::from([((partition.clone(), 1), replica(leader)), ((partition, 2), replica(follower))]),
-            configs: Configs { min_isr: BTreeMap::from([("orders".to_owned(), 2)]), ..Configs::default() },
+            configs: ReplicationConfigs {
+                min_isr: BTreeMap::from([("orders".to_owned(), 2)]),
+                ..ReplicationConfigs::default()
+            },
             ..ClusterSample::new(at)
         }
     }
 
     fn follower(meter: &mut ReplicaMeter, sample: &ClusterSample) -> ReplicaRow {
-        meter.take(sample).into_iter().find(|row| row.broker == 2).unwrap()
+        meter.add_sample(sample).into_iter().find(|row| row.broker == 2).unwrap()
     }
 
     #[test]
@@ -500,11 +504,11 @@ mod tests {
         let mut meter = ReplicaMeter::default();
         let first = follower(&mut meter, &sample_at(0, 1000, 100, &[1]));
         assert_eq!((first.lag_records, first.lag_bytes), (Some(900), Some(90_000)));
-        assert!(first.lag_bytes_exact && first.catches_up());
-        assert_eq!(first.in_sync_in, InSyncIn::Unknown, "one sample_at has no rate");
+        assert!(first.lag_bytes_exact && first.is_catching_up());
+        assert_eq!(first.in_sync_in, InSyncEstimate::Unknown, "one sample_at has no rate");
         let second = follower(&mut meter, &sample_at(10, 1100, 400, &[1]));
         // It fetches 30 records a second, the leader appends 10, and the lag is 700.
-        assert_eq!(second.in_sync_in, InSyncIn::Seconds(35));
+        assert_eq!(second.in_sync_in, InSyncEstimate::Seconds(35));
         assert_eq!(second.bytes_per_s, Some(3000.0));
         assert_eq!(second.is_under_min_isr(), Some(true));
         assert!(second.causes.is_empty(), "{:?}", second.causes);
@@ -513,9 +517,9 @@ mod tests {
     #[test]
     fn a_follower_slower_than_its_leader_never_catches_up() {
         let mut meter = ReplicaMeter::default();
-        meter.take(&sample_at(0, 1000, 100, &[1]));
+        meter.add_sample(&sample_at(0, 1000, 100, &[1]));
         let row = follower(&mut meter, &sample_at(10, 2000, 200, &[1]));
-        assert_eq!(row.in_sync_in, InSyncIn::Never);
+        assert_eq!(row.in_sync_in, InSyncEstimate::Never);
         assert_eq!(row.causes, [LagCause::SlowerThanLeader { takes: 10.0, appends: 100.0 }]);
     }
 
@@ -527,11 +531,11 @@ mod tests {
         sample
             .replicas
             .extend(other.replicas.into_iter().map(|((_, broker), replica)| ((name.clone(), broker), replica)));
-        meter.take(&sample).into_iter().filter(|row| row.broker == 2).collect()
+        meter.add_sample(&sample).into_iter().filter(|row| row.broker == 2).collect()
     }
 
     /// Returns the estimates after ten seconds in which two followers got from offset 100 to `ends`.
-    fn estimates_of_two(ends: [i64; 2]) -> Vec<(InSyncIn, usize)> {
+    fn estimates_of_two(ends: [i64; 2]) -> Vec<(InSyncEstimate, usize)> {
         let mut meter = ReplicaMeter::default();
         two_followers(&mut meter, 0, [100, 100]);
         two_followers(&mut meter, 10, ends).iter().map(|row| (row.in_sync_in, row.causes.len())).collect()
@@ -540,12 +544,12 @@ mod tests {
     #[test]
     fn a_follower_that_waits_for_its_turn_ends_with_the_backlog_of_its_broker() {
         // The backlog falls from 1,800 to 1,500 records.
-        assert_eq!(estimates_of_two([550, 150]), [(InSyncIn::Seconds(16), 0), (InSyncIn::Seconds(50), 0)]);
+        assert_eq!(estimates_of_two([550, 150]), [(InSyncEstimate::Seconds(16), 0), (InSyncEstimate::Seconds(50), 0)]);
     }
 
     #[test]
     fn a_growing_backlog_leaves_each_follower_its_own_estimate() {
-        assert_eq!(estimates_of_two([210, 110]), [(InSyncIn::Seconds(890), 0), (InSyncIn::Never, 1)]);
+        assert_eq!(estimates_of_two([210, 110]), [(InSyncEstimate::Seconds(890), 0), (InSyncEstimate::Never, 1)]);
     }
 
     #[test]
@@ -553,16 +557,16 @@ mod tests {
         let mut meter = ReplicaMeter::default();
         two_followers(&mut meter, 0, [100, 100]);
         let rows = two_followers(&mut meter, 20, [1000, 100]);
-        assert_eq!(InSyncIn::of_all(&rows), InSyncIn::Never);
+        assert_eq!(InSyncEstimate::worst_of(&rows), InSyncEstimate::Never);
         assert_eq!(rows[1].causes, [LagCause::StandsStill { seconds: 20 }]);
     }
 
     #[test]
     fn a_stalled_follower_is_reported_after_a_delay() {
         let mut meter = ReplicaMeter::default();
-        meter.take(&sample_at(0, 1000, 100, &[1]));
+        meter.add_sample(&sample_at(0, 1000, 100, &[1]));
         let row = follower(&mut meter, &sample_at(10, 1000, 100, &[1]));
-        assert_eq!((row.in_sync_in, row.causes), (InSyncIn::Never, vec![]));
+        assert_eq!((row.in_sync_in, row.causes), (InSyncEstimate::Never, vec![]));
         let row = follower(&mut meter, &sample_at(20, 1000, 100, &[1]));
         assert_eq!(row.causes, [LagCause::StandsStill { seconds: 20 }]);
     }
@@ -572,8 +576,8 @@ mod tests {
         let mut meter = ReplicaMeter::default();
         let mut down = sample_at(10, 500, 100, &[1]);
         down.replicas.retain(|(_, broker), _| *broker == 1);
-        meter.take(&sample_at(0, 100, 100, &[1, 2]));
-        meter.take(&down);
+        meter.add_sample(&sample_at(0, 100, 100, &[1, 2]));
+        meter.add_sample(&down);
         assert_eq!(follower(&mut meter, &sample_at(60, 1000, 100, &[1])).causes, []);
     }
 
@@ -581,18 +585,18 @@ mod tests {
     fn a_follower_without_lag_outside_the_isr_is_reported() {
         let mut meter = ReplicaMeter::default();
         let row = follower(&mut meter, &sample_at(0, 100, 100, &[1]));
-        assert_eq!(row.in_sync_in, InSyncIn::Unknown);
+        assert_eq!(row.in_sync_in, InSyncEstimate::Unknown);
         let row = follower(&mut meter, &sample_at(10, 100, 100, &[1]));
-        assert_eq!((row.in_sync_in, row.causes), (InSyncIn::Seconds(0), vec![]));
+        assert_eq!((row.in_sync_in, row.causes), (InSyncEstimate::Seconds(0), vec![]));
         let row = follower(&mut meter, &sample_at(30, 100, 100, &[1]));
-        assert_eq!(row.in_sync_in, InSyncIn::Never);
+        assert_eq!(row.in_sync_in, InSyncEstimate::Never);
         assert_eq!(row.causes, [LagCause::NotTakenIn { seconds: 30 }]);
     }
 
     #[test]
     fn a_truncation_resets_the_rates() {
         let mut meter = ReplicaMeter::default();
-        meter.take(&sample_at(0, 1000, 900, &[1]));
+        meter.add_sample(&sample_at(0, 1000, 900, &[1]));
         let row = follower(&mut meter, &sample_at(5, 800, 900, &[1]));
         assert_eq!(row.causes, [LagCause::AheadOfLeader { records: 100 }]);
         let row = follower(&mut meter, &sample_at(10, 800, 800, &[1]));
@@ -602,7 +606,7 @@ mod tests {
 
     #[test]
     fn only_a_follower_outside_the_isr_whose_lag_is_known_catches_up() {
-        let catches_up = |sample: &_| follower(&mut ReplicaMeter::default(), sample).catches_up();
+        let catches_up = |sample: &_| follower(&mut ReplicaMeter::default(), sample).is_catching_up();
         assert!(!catches_up(&sample_at(0, 1000, 900, &[1, 2])));
         let mut sample = sample_at(0, 1000, 900, &[1]);
         assert!(catches_up(&sample));
@@ -620,7 +624,7 @@ mod tests {
         assert_eq!((row.log_end, row.lag_records, row.lag_bytes), (None, None, None));
         assert_eq!(row.causes, [LagCause::NoAnswer { failure }]);
         sample.replicas.clear();
-        let rows = ReplicaMeter::default().take(&sample);
+        let rows = ReplicaMeter::default().add_sample(&sample);
         assert!(rows.iter().all(|row| row.lag_records.is_none()));
     }
 
@@ -629,9 +633,9 @@ mod tests {
         let mut sample = sample_at(0, 1000, 900, &[1]);
         let lists = |followers: &str| (String::new(), followers.to_owned());
         let throttle = Throttle { follower: Some(1000), leader: None };
-        sample.configs.throttles.insert(2, throttle);
+        sample.configs.broker_throttles.insert(2, throttle);
         for (list, expected) in [("7:2", true), ("0:2,7:2", true), ("*", true), ("7:1", false), ("17:2", false)] {
-            sample.configs.throttled.insert("orders".to_owned(), lists(list));
+            sample.configs.throttled_replica_lists.insert("orders".to_owned(), lists(list));
             let row = follower(&mut ReplicaMeter::default(), &sample);
             let causes = if expected { vec![LagCause::Throttled { rate: 1000 }] } else { vec![] };
             assert_eq!(row.causes, causes, "{list}");
@@ -677,7 +681,7 @@ mod tests {
 
     #[test]
     fn an_offline_dir_or_an_error_code_is_a_cause() {
-        let causes = causes_after(|sample| partition(sample).offline = vec![2]);
+        let causes = causes_after(|sample| partition(sample).offline_replicas = vec![2]);
         assert_eq!(causes, [LagCause::DirOffline { dir: None }]);
         let error = KafkaError::UNKNOWN_TOPIC_OR_PARTITION;
         let causes = causes_after(|sample| {
@@ -691,7 +695,7 @@ mod tests {
     fn an_unclean_election_is_a_risk_only_with_one_in_sync_replica() {
         for (isr, expected) in [(vec![1], vec![LagCause::UncleanElection]), (vec![1, 3], vec![])] {
             let causes = causes_after(|sample| {
-                sample.configs.unclean.insert("orders".to_owned());
+                sample.configs.unclean_election_topics.insert("orders".to_owned());
                 partition(sample).isr = isr;
             });
             assert_eq!(causes, expected);
@@ -704,7 +708,7 @@ mod tests {
         let samples = [(0, Some(900)), (2, Some(700)), (4, None), (6, Some(100))];
         let expected = samples.map(|(second, left)| {
             let mut sample = sample_at(second, 1000, 1000, &[1, 2]);
-            following(&mut sample).moving = left.map(|left| ("/d2".into(), left));
+            following(&mut sample).dir_move = left.map(|left| ("/d2".into(), left));
             follower(&mut meter, &sample).moved_in_s
         });
         assert_eq!(expected, [None, Some(7), None, None]);

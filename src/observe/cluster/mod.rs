@@ -8,13 +8,13 @@ mod row;
 pub(crate) mod sample;
 
 pub(crate) use crate::client::Quorum;
-pub(crate) use estimator::{BacklogMeter, CATCH_UP_PAUSE};
-pub(crate) use focus::{BrokerFocus, concerns};
-pub(crate) use meter::MoveMeter;
-pub(crate) use row::{InSyncIn, LagCause, ReplicaRow};
+pub(crate) use estimator::{BacklogMeter, CATCH_UP_SAMPLE_PAUSE};
+pub(crate) use focus::{BrokerFocus, partition_concerns_broker};
+pub(crate) use meter::DirMoveMeter;
+pub(crate) use row::{InSyncEstimate, LagCause, ReplicaRow};
 pub(crate) use sample::{
-    BrokerDirState, BrokerVolume, Configs, HiddenTopics, LocalPartitions, SAMPLE_TIMEOUT, find_hidden_topics,
-    read_configs, sample_cluster,
+    BrokerDirState, BrokerVolume, HiddenTopics, LocalPartitions, ReplicationConfigs, SAMPLE_REQUEST_TIMEOUT,
+    find_hidden_topics, read_replication_configs, sample_cluster,
 };
 
 pub use meter::ReplicaMeter;

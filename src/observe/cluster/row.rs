@@ -42,7 +42,6 @@ pub struct ReplicaRow {
     pub lag_records: Option<u64>,
     /// The lag from the leader's log end offset after this replica answered. The true lag is between the two.
     pub lag_records_most: Option<u64>,
-    /// Bytes behind its leader.
     pub lag_bytes: Option<u64>,
     /// Whether `lag_bytes` is a difference of two sizes. Otherwise it comes from the average record size.
     pub lag_bytes_exact: bool,
@@ -55,11 +54,9 @@ pub struct ReplicaRow {
     pub lag_ms_exact: bool,
     /// The records that it writes per second, or `None` before the second sample.
     pub records_per_s: Option<f64>,
-    /// The bytes that it writes per second.
     pub bytes_per_s: Option<f64>,
-    /// The records that its leader appends per second.
     pub leader_records_per_s: Option<f64>,
-    pub in_sync_in: InSyncIn,
+    pub in_sync_in: InSyncEstimate,
     /// The causes of its lag, most important first.
     pub causes: Vec<LagCause>,
 }
@@ -67,7 +64,7 @@ pub struct ReplicaRow {
 /// The time until a replica is in sync.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum InSyncIn {
+pub enum InSyncEstimate {
     Now,
     /// The replica needs this many seconds at the recent rates.
     Seconds(u64),
@@ -77,15 +74,15 @@ pub enum InSyncIn {
     Unknown,
 }
 
-impl InSyncIn {
-    /// Returns the time until all of `rows` are in sync.
-    pub(crate) fn of_all<'a>(rows: impl IntoIterator<Item = &'a ReplicaRow>) -> Self {
+impl InSyncEstimate {
+    /// Returns the time until all of `rows` are in sync, which is the worst of their estimates.
+    pub(crate) fn worst_of<'a>(rows: impl IntoIterator<Item = &'a ReplicaRow>) -> Self {
         let lagging = rows.into_iter().filter(|row| !row.is_in_sync());
-        lagging.map(|row| row.in_sync_in).max_by_key(|estimate| estimate.rank()).unwrap_or(Self::Now)
+        lagging.map(|row| row.in_sync_in).max_by_key(|estimate| estimate.sort_key()).unwrap_or(Self::Now)
     }
 
     /// Returns a number that orders estimates from the best to the worst.
-    pub(crate) fn rank(self) -> u64 {
+    pub(crate) fn sort_key(self) -> u64 {
         match self {
             Self::Now => 0,
             Self::Seconds(seconds) => seconds.saturating_add(1).min(u64::MAX - 2),
@@ -94,7 +91,6 @@ impl InSyncIn {
         }
     }
 
-    /// Returns the seconds until the replica is in sync, or `None` without an estimate.
     pub(crate) fn seconds(self) -> Option<u64> {
         match self {
             Self::Now => Some(0),
@@ -118,6 +114,7 @@ pub enum LagCause {
         /// The dir, if the broker names just one.
         dir: Option<PathBuf>,
     },
+    /// The leader's broker does not answer.
     LeaderSilent,
     NoLeader,
     /// It may be elected although it lacks records, if the only in-sync replica fails.
@@ -159,8 +156,8 @@ pub enum LagCause {
 
 impl ReplicaRow {
     /// Checks whether the partition has a replica on `broker`, or has no leader. Without a broker, this is always true.
-    pub(crate) fn concerns(&self, broker: Option<i32>) -> bool {
-        super::focus::concerns(broker, &self.replicas, self.leader)
+    pub(crate) fn concerns_broker(&self, broker: Option<i32>) -> bool {
+        super::focus::partition_concerns_broker(broker, &self.replicas, self.leader)
     }
 
     /// Checks whether `lag_bytes` is exact. A recording can have sizes that were read before the records arrived.
@@ -185,11 +182,11 @@ impl ReplicaRow {
     }
 
     /// Returns whether it is outside the ISR with a measured lag. A replica that gives no answer has none.
-    pub(crate) fn catches_up(&self) -> bool {
+    pub(crate) fn is_catching_up(&self) -> bool {
         !self.is_in_sync() && self.lag_records.is_some_and(|lag| lag > 0)
     }
 
-    pub(crate) fn is_eligible(&self) -> bool {
+    pub(crate) fn is_eligible_leader(&self) -> bool {
         self.eligible.as_ref().is_some_and(|list| list.contains(&self.broker))
     }
 
@@ -199,7 +196,7 @@ impl ReplicaRow {
     }
 
     /// Returns whether this is the only in-sync replica of a partition that has others.
-    pub(crate) fn is_only_in_sync(&self) -> bool {
+    pub(crate) fn is_only_isr_member(&self) -> bool {
         self.isr == [self.broker] && self.replicas.len() > 1
     }
 

@@ -1,4 +1,4 @@
-//! Takes one sample of a cluster. All brokers are asked about their own replicas in parallel.
+//! Takes one *sample* of a cluster: a poll in which all brokers are asked about their own replicas in parallel.
 //!
 //! A sample can also have the log dirs as their brokers report them (`DescribeLogDirs`), and the settings that affect
 //! replication: `min.insync.replicas` and throttles.
@@ -20,43 +20,40 @@ use crate::client::{
 };
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
-/// The timeout of one request of a sample.
-pub(crate) const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const SAMPLE_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-const MIN_ISR: &str = "min.insync.replicas";
-const UNCLEAN: &str = "unclean.leader.election.enable";
-pub(crate) const THROTTLED_LEADERS: &str = "leader.replication.throttled.replicas";
-pub(crate) const THROTTLED_FOLLOWERS: &str = "follower.replication.throttled.replicas";
-pub(crate) const LEADER_RATE: &str = "leader.replication.throttled.rate";
-pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
+const MIN_ISR_KEY: &str = "min.insync.replicas";
+const UNCLEAN_ELECTION_KEY: &str = "unclean.leader.election.enable";
+pub(crate) const THROTTLED_LEADERS_KEY: &str = "leader.replication.throttled.replicas";
+pub(crate) const THROTTLED_FOLLOWERS_KEY: &str = "follower.replication.throttled.replicas";
+pub(crate) const LEADER_RATE_KEY: &str = "leader.replication.throttled.rate";
+pub(crate) const FOLLOWER_RATE_KEY: &str = "follower.replication.throttled.rate";
 
-/// One sample of the cluster's state.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterSample {
     pub at: Timestamp,
     pub took_ms: u64,
-    pub requests: u64,
+    pub request_count: u64,
     pub metadata: ClusterMetadata,
     pub brokers: BTreeMap<i32, BrokerSample>,
     pub replicas: BTreeMap<(TopicPartition, i32), ReplicaSample>,
     /// The leader's high watermark.
     pub high_watermarks: BTreeMap<TopicPartition, Offset>,
     /// The settings, which may be from an earlier sample.
-    pub configs: Configs,
+    pub configs: ReplicationConfigs,
 }
 
 impl ClusterSample {
-    /// Returns an empty sample that begins at `at`.
     pub fn new(at: Timestamp) -> Self {
         Self {
             at,
             took_ms: 0,
-            requests: 0,
+            request_count: 0,
             metadata: ClusterMetadata::default(),
             brokers: BTreeMap::new(),
             replicas: BTreeMap::new(),
             high_watermarks: BTreeMap::new(),
-            configs: Configs::default(),
+            configs: ReplicationConfigs::default(),
         }
     }
 }
@@ -76,28 +73,26 @@ pub struct ReplicaSample {
     /// Its log end offset, and the time of the answer. A leader gives it before its followers are asked.
     pub log_end: Option<(Offset, Timestamp)>,
     /// For a leader: its log end offset after its followers were asked.
-    pub log_end_after: Option<(Offset, Timestamp)>,
+    pub log_end_after_followers: Option<(Offset, Timestamp)>,
     /// The first offset in its own files.
     pub log_start: Option<Offset>,
     /// Bytes of its segments.
     pub bytes: Option<u64>,
     pub dir: Option<PathBuf>,
     /// The dir that it is being moved to, and the offsets that are left to copy.
-    pub moving: Option<(PathBuf, i64)>,
+    pub dir_move: Option<(PathBuf, i64)>,
     /// The error that the broker returned instead.
     pub error: Option<KafkaError>,
 }
 
 /// Settings of topics and brokers that affect replication.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Configs {
+pub struct ReplicationConfigs {
     pub min_isr: BTreeMap<String, i32>,
-    /// Topics that allow an unclean election.
-    pub unclean: BTreeSet<String>,
+    pub unclean_election_topics: BTreeSet<String>,
     /// Topics with throttled replicas: the leaders' and the followers' list, as set.
-    pub throttled: BTreeMap<String, (String, String)>,
-    /// Brokers with a replication throttle.
-    pub throttles: BTreeMap<i32, Throttle>,
+    pub throttled_replica_lists: BTreeMap<String, (String, String)>,
+    pub broker_throttles: BTreeMap<i32, Throttle>,
 }
 
 /// A broker's replication throttles, in bytes per second.
@@ -109,65 +104,67 @@ pub struct Throttle {
 
 type OffsetAnswers = BTreeMap<TopicPartition, OffsetResult>;
 
-/// Samples all topics, or those of `topics`. The leaders are asked before and after their followers, so that a lag
-/// has a lower and an upper bound. `clock` dates the answers. The failure of a single broker is part of the sample.
+/// Samples all topics, or those of `topics`. `clock` dates the answers. The failure of a single broker is part of the
+/// sample.
 pub(crate) async fn sample_cluster(
     client: &Arc<Client>,
     topics: Option<&[String]>,
-    configs: &Configs,
+    configs: &ReplicationConfigs,
     clock: fn() -> Timestamp,
 ) -> Result<ClusterSample, ClientError> {
-    let described = async {
+    let fetch_metadata = async {
         let mut metadata = client.metadata(topics).await?;
-        add_eligible(client, &mut metadata, topics).await?;
-        Ok((metadata, Coverage::AllBrokers))
+        add_eligible_leaders(client, &mut metadata, topics).await?;
+        Ok((metadata, LogDirCoverage::AllBrokers))
     };
-    measure(client, described, configs, clock).await
+    measure_replicas(client, fetch_metadata, configs, clock).await
 }
 
 /// Whose log dirs a sample lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Coverage {
+pub(super) enum LogDirCoverage {
     AllBrokers,
     /// This broker lists all its replicas, and the others only those of the sampled partitions.
-    Around(i32),
+    FocusedOn(i32),
 }
 
-/// Measures the replicas of the partitions that `described` returns.
+/// Measures the replicas of the partitions that `fetch_metadata` returns.
 ///
 /// Leaders are asked for their log end offsets before and after the followers, which bounds each lag from both sides.
 #[tracing::instrument(level = "debug", target = "cluster", name = "sample_cluster", skip_all)]
-pub(super) async fn measure(
+pub(super) async fn measure_replicas(
     client: &Arc<Client>,
-    described: impl Future<Output = Result<(ClusterMetadata, Coverage), ClientError>>,
-    configs: &Configs,
+    fetch_metadata: impl Future<Output = Result<(ClusterMetadata, LogDirCoverage), ClientError>>,
+    configs: &ReplicationConfigs,
     clock: fn() -> Timestamp,
 ) -> Result<ClusterSample, ClientError> {
-    let begin = Instant::now();
-    let requests = client.requests();
+    let started = Instant::now();
+    let requests_before = client.request_count();
     let at = clock();
-    let (metadata, coverage) = described.await?;
-    let led = by_broker(&metadata, |known, broker| known.leader == Some(broker));
-    let followed = by_broker(&metadata, |known, broker| known.leader != Some(broker));
-    let held = by_broker(&metadata, |_, _| true);
+    let (metadata, coverage) = fetch_metadata.await?;
+    let led = partitions_by_broker(&metadata, |state, broker| state.leader == Some(broker));
+    let followed = partitions_by_broker(&metadata, |state, broker| state.leader != Some(broker));
+    let hosted = partitions_by_broker(&metadata, |_, _| true);
     let brokers = metadata.brokers.iter().map(|broker| (broker.id, BrokerSample::default())).collect();
     let sample = ClusterSample { metadata, brokers, configs: configs.clone(), ..ClusterSample::new(at) };
     let mut sampling = Sampling { client, clock, sample };
     sampling.record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end = Some((end, at))).await;
     sampling.record(&followed, OffsetSpec::LogEnd, |replica, end, at| replica.log_end = Some((end, at))).await;
-    sampling.record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end_after = Some((end, at))).await;
-    sampling.record(&held, OffsetSpec::LocalLogStart, |replica, start, _| replica.log_start = Some(start)).await;
-    for (_, _, answers) in sampling.ask(&led, OffsetSpec::HighWatermark).await {
-        let known = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
-        sampling.sample.high_watermarks.extend(known);
+    sampling
+        .record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end_after_followers = Some((end, at)))
+        .await;
+    sampling.record(&hosted, OffsetSpec::LocalLogStart, |replica, start, _| replica.log_start = Some(start)).await;
+    for (_, _, answers) in sampling.request_offsets(&led, OffsetSpec::HighWatermark).await {
+        let offsets = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
+        sampling.sample.high_watermarks.extend(offsets);
     }
-    sampling.log_dirs(held, coverage).await;
-    let took_ms = u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX);
-    Ok(ClusterSample { took_ms, requests: client.requests() - requests, ..sampling.sample })
+    sampling.record_log_dirs(hosted, coverage).await;
+    let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+    Ok(ClusterSample { took_ms, request_count: client.request_count() - requests_before, ..sampling.sample })
 }
 
-/// Adds the eligible leader replicas, where the brokers know them.
-pub(super) async fn add_eligible(
+/// Adds the eligible leader replicas (ELR) to `metadata`, where the brokers know them.
+pub(super) async fn add_eligible_leaders(
     client: &Client,
     metadata: &mut ClusterMetadata,
     topics: Option<&[String]>,
@@ -179,21 +176,21 @@ pub(super) async fn add_eligible(
         Err(error) => return Err(error),
     };
     for (partition, (list, _)) in eligible {
-        if let Some(known) = metadata.partitions.get_mut(&partition) {
-            known.eligible = Some(list);
+        if let Some(state) = metadata.partitions.get_mut(&partition) {
+            state.elr = Some(list);
         }
     }
     Ok(())
 }
 
-/// Returns for each listed broker the partitions whose replica on it `is_wanted`.
-fn by_broker(
+/// Returns for each listed broker the partitions whose replica on it `includes_replica` accepts.
+fn partitions_by_broker(
     metadata: &ClusterMetadata,
-    is_wanted: fn(&PartitionMetadata, i32) -> bool,
+    includes_replica: fn(&PartitionMetadata, i32) -> bool,
 ) -> BTreeMap<i32, Vec<TopicPartition>> {
     let mut brokers: BTreeMap<i32, Vec<_>> = metadata.brokers.iter().map(|broker| (broker.id, Vec::new())).collect();
-    for (partition, known) in &metadata.partitions {
-        for broker in known.replicas.iter().filter(|broker| is_wanted(known, **broker)) {
+    for (partition, state) in &metadata.partitions {
+        for broker in state.replicas.iter().filter(|broker| includes_replica(state, **broker)) {
             if let Some(list) = brokers.get_mut(broker) {
                 list.push(partition.clone());
             }
@@ -210,12 +207,12 @@ struct Sampling<'a> {
 
 impl Sampling<'_> {
     /// Asks each broker that has answered so far for an offset of its partitions, all at once.
-    async fn ask(
+    async fn request_offsets(
         &mut self,
         partitions: &BTreeMap<i32, Vec<TopicPartition>>,
         spec: OffsetSpec,
     ) -> Vec<(i32, Timestamp, OffsetAnswers)> {
-        let mut asked = JoinSet::new();
+        let mut requests = JoinSet::new();
         for (broker, list) in partitions {
             if list.is_empty() || self.has_failed(*broker) {
                 continue;
@@ -223,13 +220,13 @@ impl Sampling<'_> {
             let client = Arc::clone(self.client);
             let broker = *broker;
             let list = list.clone();
-            asked.spawn(async move { (broker, client.offsets(broker, spec, &list).await) });
+            requests.spawn(async move { (broker, client.offsets(broker, spec, &list).await) });
         }
         let mut answers = Vec::new();
-        while let Some(Ok((broker, answer))) = asked.join_next().await {
+        while let Some(Ok((broker, answer))) = requests.join_next().await {
             match answer {
                 Ok(answer) => answers.push((broker, (self.clock)(), answer)),
-                Err(error) => self.fail(broker, &error),
+                Err(error) => self.mark_failed(broker, &error),
             }
         }
         answers
@@ -239,7 +236,7 @@ impl Sampling<'_> {
         self.sample.brokers.get(&broker).is_some_and(|broker| broker.failure.is_some())
     }
 
-    fn fail(&mut self, broker: i32, error: &ClientError) {
+    fn mark_failed(&mut self, broker: i32, error: &ClientError) {
         let broker = self.sample.brokers.entry(broker).or_default();
         broker.failure.get_or_insert_with(|| error.in_one_line());
     }
@@ -251,7 +248,7 @@ impl Sampling<'_> {
         spec: OffsetSpec,
         store: fn(&mut ReplicaSample, Offset, Timestamp),
     ) {
-        for (broker, at, answers) in self.ask(partitions, spec).await {
+        for (broker, at, answers) in self.request_offsets(partitions, spec).await {
             for (partition, answer) in answers {
                 let replica = self.sample.replicas.entry((partition, broker)).or_default();
                 match answer {
@@ -263,35 +260,39 @@ impl Sampling<'_> {
         }
     }
 
-    async fn log_dirs(&mut self, held: BTreeMap<i32, Vec<TopicPartition>>, coverage: Coverage) {
-        let mut asked = JoinSet::new();
-        for (broker, partitions) in held {
-            let wanted = matches!(coverage, Coverage::Around(own) if own != broker).then_some(partitions);
-            if !self.has_failed(broker) && wanted.as_ref().is_none_or(|partitions| !partitions.is_empty()) {
+    /// Asks the brokers for their log dirs, and stores each replica's size, dir and move to another dir.
+    async fn record_log_dirs(&mut self, hosted: BTreeMap<i32, Vec<TopicPartition>>, coverage: LogDirCoverage) {
+        let mut requests = JoinSet::new();
+        for (broker, partitions) in hosted {
+            let only_partitions =
+                matches!(coverage, LogDirCoverage::FocusedOn(focus) if focus != broker).then_some(partitions);
+            if !self.has_failed(broker) && only_partitions.as_ref().is_none_or(|partitions| !partitions.is_empty()) {
                 let client = Arc::clone(self.client);
-                asked.spawn(async move { (broker, client.log_dirs_with(broker, wanted.as_deref()).await) });
+                requests.spawn(async move {
+                    (broker, client.log_dirs_with_replicas(broker, only_partitions.as_deref()).await)
+                });
             }
         }
-        while let Some(Ok((broker, answer))) = asked.join_next().await {
+        while let Some(Ok((broker, answer))) = requests.join_next().await {
             let dirs = match answer {
                 Ok(dirs) => dirs,
                 // ACLs may allow the topics and deny the cluster. The sizes are then unknown.
                 Err(ClientError::Refused { .. } | ClientError::Unsupported { .. }) => continue,
                 Err(error) => {
-                    self.fail(broker, &error);
+                    self.mark_failed(broker, &error);
                     continue;
                 }
             };
             for dir in &dirs {
-                for found in &dir.replicas {
-                    let key = (found.partition.clone(), broker);
+                for report in &dir.replicas {
+                    let key = (report.partition.clone(), broker);
                     let Some(replica) = self.sample.replicas.get_mut(&key) else {
                         continue;
                     };
-                    if found.is_future {
-                        replica.moving = Some((dir.path.clone(), found.offset_lag));
+                    if report.is_future {
+                        replica.dir_move = Some((dir.path.clone(), report.offset_lag));
                     } else {
-                        replica.bytes = Some(found.bytes);
+                        replica.bytes = Some(report.bytes);
                         replica.dir = Some(dir.path.clone());
                     }
                 }
@@ -302,25 +303,28 @@ impl Sampling<'_> {
 }
 
 /// Reads the settings of the topics and brokers of `metadata`. Settings that ACLs hide stay unknown.
-pub(crate) async fn read_configs(client: &Client, metadata: &ClusterMetadata) -> Result<Configs, ClientError> {
-    let mut configs = Configs::default();
+pub(crate) async fn read_replication_configs(
+    client: &Client,
+    metadata: &ClusterMetadata,
+) -> Result<ReplicationConfigs, ClientError> {
+    let mut configs = ReplicationConfigs::default();
     let topics = topic_names(metadata.partitions.keys());
     if !topics.is_empty() {
         let resources: Vec<_> = topics.into_iter().map(ConfigResource::Topic).collect();
-        let keys = [MIN_ISR, UNCLEAN, THROTTLED_LEADERS, THROTTLED_FOLLOWERS];
-        for (resource, found) in client.configs(Recipient::Any, &resources, &keys).await? {
+        let keys = [MIN_ISR_KEY, UNCLEAN_ELECTION_KEY, THROTTLED_LEADERS_KEY, THROTTLED_FOLLOWERS_KEY];
+        for (resource, found) in client.describe_configs(Recipient::Any, &resources, &keys).await? {
             if let ConfigResource::Topic(topic) = resource {
-                note_topic(&mut configs, topic, &found);
+                add_topic_settings(&mut configs, topic, &found);
             }
         }
     }
     // A throttle applies only to the replicas that a topic lists.
-    if !configs.throttled.is_empty() {
+    if !configs.throttled_replica_lists.is_empty() {
         let holders: BTreeSet<_> = metadata.partitions.values().flat_map(|partition| &partition.replicas).collect();
         for broker in metadata.brokers.iter().filter(|broker| holders.contains(&broker.id)) {
             // The sample already reports a broker that does not answer.
             let resource = ConfigResource::Broker(broker.id);
-            let Ok(found) = client.configs_of(resource, &[LEADER_RATE, FOLLOWER_RATE]).await else {
+            let Ok(found) = client.resource_configs(resource, &[LEADER_RATE_KEY, FOLLOWER_RATE_KEY]).await else {
                 continue;
             };
             let rate = |key| {
@@ -328,30 +332,30 @@ pub(crate) async fn read_configs(client: &Client, metadata: &ClusterMetadata) ->
                 // Kafka's default, the largest number, means no limit.
                 (value < i64::MAX.unsigned_abs()).then_some(value)
             };
-            let throttle = Throttle { leader: rate(LEADER_RATE), follower: rate(FOLLOWER_RATE) };
-            configs.throttles.insert(broker.id, throttle);
+            let throttle = Throttle { leader: rate(LEADER_RATE_KEY), follower: rate(FOLLOWER_RATE_KEY) };
+            configs.broker_throttles.insert(broker.id, throttle);
         }
     }
     Ok(configs)
 }
 
-fn note_topic(configs: &mut Configs, topic: String, found: &ResourceConfigs) {
-    let Ok(found) = found else { return };
-    let text = |key: &str| found.get(key).and_then(|entry| entry.value.clone());
-    if let Some(min_isr) = text(MIN_ISR).and_then(|text| text.parse().ok()) {
+fn add_topic_settings(configs: &mut ReplicationConfigs, topic: String, settings: &ResourceConfigs) {
+    let Ok(settings) = settings else { return };
+    let text = |key: &str| settings.get(key).and_then(|entry| entry.value.clone());
+    if let Some(min_isr) = text(MIN_ISR_KEY).and_then(|text| text.parse().ok()) {
         configs.min_isr.insert(topic.clone(), min_isr);
     }
-    if text(UNCLEAN).as_deref() == Some("true") {
-        configs.unclean.insert(topic.clone());
+    if text(UNCLEAN_ELECTION_KEY).as_deref() == Some("true") {
+        configs.unclean_election_topics.insert(topic.clone());
     }
-    let [leaders, followers] = [THROTTLED_LEADERS, THROTTLED_FOLLOWERS].map(|key| text(key).unwrap_or_default());
+    let [leaders, followers] =
+        [THROTTLED_LEADERS_KEY, THROTTLED_FOLLOWERS_KEY].map(|key| text(key).unwrap_or_default());
     if !(leaders.is_empty() && followers.is_empty()) {
-        configs.throttled.insert(topic, (leaders, followers));
+        configs.throttled_replica_lists.insert(topic, (leaders, followers));
     }
 }
 
-/// Checks whether a topic's list of throttled replicas has the replica of `partition` on `broker`.
-pub(crate) fn lists_replica(list: &str, partition: i32, broker: i32) -> bool {
+pub(crate) fn throttle_list_has_replica(list: &str, partition: i32, broker: i32) -> bool {
     let entry = format!("{partition}:{broker}");
     list.split(',').map(str::trim).any(|item| item == "*" || item == entry)
 }
@@ -391,16 +395,16 @@ pub(crate) struct LocalPartitions {
     pub(crate) log_dirs: Vec<Option<BTreeSet<TopicPartition>>>,
 }
 
-/// Compares a sample of all topics with the partitions that `broker`, or every broker, has on disk. These are known from
-/// `local` and from the brokers' own log dir reports, which topic ACLs do not filter.
+/// Finds the topics that ACLs hide, by comparing a sample of all topics with the partitions that `broker`, or every
+/// broker, has on disk. These come from `local` and from the log dir reports, which topic ACLs do not filter.
 pub(crate) async fn find_hidden_topics(
     client: &Client,
     sample: &ClusterSample,
     local: Option<LocalPartitions>,
     broker: Option<i32>,
 ) -> Result<HiddenTopics, ClientError> {
-    let mut is_listed = false;
-    let in_scope = |id: i32| broker.is_none_or(|wanted| wanted == id);
+    let mut has_full_listing = false;
+    let in_scope = |id: i32| broker.is_none_or(|broker| broker == id);
     let mut on_disk: BTreeSet<&TopicPartition> = BTreeSet::new();
     for (_, answer) in sample.brokers.iter().filter(|(id, _)| in_scope(**id)) {
         // Before version 3 of DescribeLogDirs, a refusal is an empty list.
@@ -408,13 +412,13 @@ pub(crate) async fn find_hidden_topics(
             let replicas = dirs.iter().flat_map(|dir| &dir.replicas);
             on_disk.extend(replicas.map(|replica| &replica.partition));
             // An offline dir reports no replicas.
-            is_listed |= dirs.iter().all(|dir| dir.error.is_none());
+            has_full_listing |= dirs.iter().all(|dir| dir.error.is_none());
         }
     }
     if let Some(local) = local.as_ref().filter(|local| in_scope(local.broker)) {
         let mut partitions = local.log_dirs.iter().flatten().flatten().peekable();
         // A new, empty disk does not show which replicas the broker is assigned.
-        is_listed |= partitions.peek().is_some() && local.log_dirs.iter().all(Option::is_some);
+        has_full_listing |= partitions.peek().is_some() && local.log_dirs.iter().all(Option::is_some);
         on_disk.extend(partitions);
     }
     on_disk.retain(|partition| !sample.metadata.partitions.contains_key(partition));
@@ -422,7 +426,7 @@ pub(crate) async fn find_hidden_topics(
     // A topic that was deleted while its files stayed is unknown to the brokers, not denied.
     let denied = client.denied_topics(&names).await?;
     // The cluster does not list a broker that is down, and a partition without a leader may be on no other disk.
-    let has_unlisted_disk = broker.is_none() || !is_listed;
+    let has_unlisted_disk = broker.is_none() || !has_full_listing;
     let may_be_more = has_unlisted_disk && !client.sees_all_topics().await?;
     on_disk.retain(|partition| denied.contains(&partition.topic));
     Ok(HiddenTopics {
@@ -461,26 +465,26 @@ impl BrokerVolume {
     /// Returns the log dirs that the brokers reported: the offline ones first, then from the fullest down.
     pub(crate) fn worst_first<'a>(reports: impl Iterator<Item = (i32, &'a [LogDirReport])>) -> Vec<Self> {
         let mut all: Vec<Self> =
-            reports.flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir))).collect();
+            reports.flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::from_report(broker, dir))).collect();
         all.order_by_key(|volume| std::cmp::Reverse((volume.state, volume.used_percent)));
         all
     }
 
-    /// Returns whether it is offline, or used to `full_at` percent or more.
-    pub(crate) fn needs_attention(&self, full_at: u8) -> bool {
-        self.state == BrokerDirState::Offline || self.used_percent >= Some(u64::from(full_at))
+    /// Returns whether the log dir is offline, or used to `full_percent` or more.
+    pub(crate) fn needs_attention(&self, full_percent: u8) -> bool {
+        self.state == BrokerDirState::Offline || self.used_percent >= Some(u64::from(full_percent))
     }
 
-    fn of(broker: i32, dir: &LogDirReport) -> Self {
-        let used = dir.total.zip(dir.usable).filter(|(total, _)| *total > 0);
+    fn from_report(broker: i32, dir: &LogDirReport) -> Self {
+        let total_and_free = dir.total_bytes.zip(dir.usable_bytes).filter(|(total, _)| *total > 0);
         let current = || dir.replicas.iter().filter(|replica| !replica.is_future);
         Self {
             broker,
             dir: dir.path.display().to_string(),
             state: if dir.error.is_some() { BrokerDirState::Offline } else { BrokerDirState::Online },
-            total: dir.total,
-            free: dir.usable,
-            used_percent: used.map(|(total, free)| {
+            total: dir.total_bytes,
+            free: dir.usable_bytes,
+            used_percent: total_and_free.map(|(total, free)| {
                 let used = u128::from(total.saturating_sub(free)) * 100 / u128::from(total);
                 u64::try_from(used).unwrap_or(100)
             }),

@@ -1,24 +1,23 @@
 //! Splits a shell script into commands and words, and expands a word.
 //!
-//! The text may also come from the file of a service manager, which is not valid shell. `brush-parser` rejects a whole
-//! text for one open quote, and expands nothing.
+//! The text may also come from the file of a service manager, which is not valid shell. That is why the crate
+//! `brush-parser` is not used: it rejects a whole text for one open quote, and expands nothing.
 //!
-//! Expansion runs no command. Text that it cannot compute becomes the marker character `UNKNOWN`, and a value with the
-//! marker `DOUBT` is a guess.
+//! Expansion runs no command. Text that it cannot compute becomes the character `UNKNOWN_MARK`, and a value that
+//! contains `GUESS_MARK` is a guess.
 
 use std::path::Path;
 
 use super::Variables;
-use crate::observe::start_command::{DOUBT, UNKNOWN, is_known};
+use crate::observe::start_command::{GUESS_MARK, UNKNOWN_MARK, is_certain};
 
-/// The deepest nesting of `$(...)` and `${...}` that is expanded.
 const MAX_NESTING: usize = 8;
 const OPERATORS: &str = "<<< <<- << <& < &>> &> >> >& >| > 1>> 1>& 1> 2>> 2>& 2> && || () ( ) & | ; \n";
 
 /// Returns the words and operators of `text`. Words keep quotes and `$`. Here-documents are left out.
 pub(super) fn tokens(text: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
-    let mut document_end = None;
+    let mut heredoc_end = None;
     let mut rest = text;
     while !rest.is_empty() {
         let len = match OPERATORS.split(' ').find(|operator| rest.starts_with(operator)) {
@@ -29,8 +28,8 @@ pub(super) fn tokens(text: &str) -> Vec<&str> {
         let (token, after) = rest.split_at(len);
         rest = after.trim_start_matches([' ', '\t', '\r']);
         if matches!(tokens.last(), Some(&("<<" | "<<-"))) {
-            document_end = Some(token.trim_matches(['"', '\'', '\\']));
-        } else if let Some(end) = document_end.take_if(|_| token == "\n") {
+            heredoc_end = Some(token.trim_matches(['"', '\'', '\\']));
+        } else if let Some(end) = heredoc_end.take_if(|_| token == "\n") {
             let body = rest.split_inclusive('\n').take_while(|line| line.trim() != end);
             rest = rest.split_at(body.map(str::len).sum()).1;
         }
@@ -47,7 +46,9 @@ fn word_len(text: &str) -> usize {
     let mut rest = text;
     while let Some(c) = rest.chars().next() {
         let mut len = c.len_utf8();
-        match (c, "$=(".contains(c).then(|| bracketed(rest)).flatten()) {
+        // A group is `$(...)`, `${...}`, `=(...)` or `((...))`. Its first two characters and its last make 3 bytes.
+        let group = if "$=(".contains(c) { bracketed(rest) } else { None };
+        match (c, group) {
             _ if quote == Some(c) => quote = None,
             _ if quote == Some('\'') => {}
             ('\\', _) => len = rest.chars().take(2).map(char::len_utf8).sum(),
@@ -84,7 +85,7 @@ pub(in crate::observe) fn is_name_char(c: char) -> bool {
 
 /// Removes the quotes of `word` and replaces its variables. Only `${NAME:=DEFAULT}` changes `variables`.
 pub(super) fn expand(word: &str, variables: &mut Variables) -> String {
-    Expansion { variables, depth: 0 }.word(word)
+    Expansion { variables, depth: 0 }.expand_word(word)
 }
 
 struct Expansion<'a> {
@@ -96,9 +97,9 @@ impl Expansion<'_> {
     /// The longest word that is built, in bytes. Each line of a script can double a variable.
     const MAX_LEN: usize = 1 << 16;
 
-    fn word(&mut self, word: &str) -> String {
+    fn expand_word(&mut self, word: &str) -> String {
         if self.depth == MAX_NESTING {
-            return UNKNOWN.into();
+            return UNKNOWN_MARK.into();
         }
         self.depth += 1;
         let mut text = String::new();
@@ -111,7 +112,7 @@ impl Expansion<'_> {
             rest = chars.as_str();
             match c {
                 _ if text.len() > Self::MAX_LEN => {
-                    text = UNKNOWN.into();
+                    text = UNKNOWN_MARK.into();
                     break;
                 }
                 _ if quote == Some(c) => quote = None,
@@ -121,7 +122,8 @@ impl Expansion<'_> {
                     text.extend(chars.next());
                     rest = chars.as_str();
                 }
-                '(' | '~' if quote.is_none() => text.push(UNKNOWN),
+                // An array and a home directory are not modeled.
+                '(' | '~' if quote.is_none() => text.push(UNKNOWN_MARK),
                 '`' => {
                     let (command, after) = rest.split_once('`').unwrap_or((rest, ""));
                     text += &self.output_of(command);
@@ -136,7 +138,7 @@ impl Expansion<'_> {
                     let (name, after) = rest.split_at(len);
                     text += &match inner {
                         Some(command) if rest.starts_with('(') => self.output_of(command),
-                        _ => self.variable(inner.unwrap_or(name)),
+                        _ => self.expand_variable(inner.unwrap_or(name)),
                     };
                     rest = after;
                 }
@@ -148,7 +150,7 @@ impl Expansion<'_> {
     }
 
     /// Returns the value of `NAME`, `NAME:-DEFAULT` and their relatives.
-    fn variable(&mut self, reference: &str) -> String {
+    fn expand_variable(&mut self, reference: &str) -> String {
         let (name, operator) = match reference {
             "@" | "*" => ("@", ""),
             "BASH_SOURCE" | "BASH_SOURCE[0]" => ("BASH_SOURCE", ""),
@@ -159,40 +161,43 @@ impl Expansion<'_> {
         let value = value.unwrap_or_default();
         let operator = operator.strip_prefix(':').unwrap_or(operator);
         match operator.split_at_checked(1) {
-            Some(("-", default)) if is_unset => self.word(default),
+            Some(("-", default)) if is_unset => self.expand_word(default),
             Some(("=", default)) if is_unset => {
-                let value = self.word(default);
+                let value = self.expand_word(default);
                 self.variables.set(name, &value);
                 value
             }
-            Some(("-" | "=", default)) if value.starts_with(DOUBT) => self.word(default) + &value,
+            // A value that starts with the mark was empty, unless code that krescue did not follow has set it. So the
+            // default applies, and appending the value marks the result as a guess.
+            Some(("-" | "=", default)) if value.starts_with(GUESS_MARK) => self.expand_word(default) + &value,
             None | Some(("-" | "=" | "?", _)) => value,
             Some(("%", "/*")) => dir_name(&value),
             Some(("#", "#*/")) => base_name(&value).into(),
-            Some(_) => UNKNOWN.into(),
+            Some(_) => UNKNOWN_MARK.into(),
         }
     }
 
     /// Returns what `command` would print, if it is one of those by which scripts find their own name.
     fn output_of(&mut self, command: &str) -> String {
         let mut words = tokens(command);
-        words.retain(|word| !word.starts_with('-') && !word.contains('>') && !is_in("/dev/null 1", word));
+        // Options and redirections, such as `2>/dev/null` and `2>&1`, are dropped.
+        words.retain(|word| !word.starts_with('-') && !word.contains('>') && !list_has("/dev/null 1", word));
         match words.as_slice() {
-            ["dirname", path] => dir_name(&self.word(path)),
-            ["basename", path] => base_name(&self.word(path)).into(),
-            ["cd", path, "&&" | ";", "pwd"] | ["readlink" | "realpath", path] => self.word(path),
-            _ => UNKNOWN.into(),
+            ["dirname", path] => dir_name(&self.expand_word(path)),
+            ["basename", path] => base_name(&self.expand_word(path)).into(),
+            ["cd", path, "&&" | ";", "pwd"] | ["readlink" | "realpath", path] => self.expand_word(path),
+            _ => UNKNOWN_MARK.into(),
         }
     }
 }
 
 fn dir_name(path: &str) -> String {
-    if is_known(path)
+    if is_certain(path)
         && let Some(dir) = Path::new(path).parent()
     {
         dir.display().to_string()
     } else {
-        UNKNOWN.into()
+        UNKNOWN_MARK.into()
     }
 }
 
@@ -200,13 +205,11 @@ pub(in crate::observe) fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-/// Checks whether `word` is one of the words of `list`.
-pub(super) fn is_in(list: &str, word: &str) -> bool {
+pub(super) fn list_has(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
-/// Splits `NAME=VALUE`.
-pub(super) fn assignment(word: &str) -> Option<(&str, &str)> {
+pub(super) fn split_assignment(word: &str) -> Option<(&str, &str)> {
     let (name, value) = word.split_once('=')?;
     (!name.is_empty() && name.chars().all(is_name_char)).then_some((name, value))
 }

@@ -47,14 +47,13 @@ pub(crate) enum ErrorCauseKind {
 }
 
 impl ErrorCauseKind {
-    /// Returns the kind of an error with its exceptions.
-    pub(crate) fn of(cause: &str) -> Self {
-        Signature::of(cause).map_or(Self::Other, |signature| signature.kind)
+    pub(crate) fn classify(cause: &str) -> Self {
+        ErrorSignature::find(cause).map_or(Self::Other, |signature| signature.kind)
     }
 
     /// Checks whether a full volume is among the errors of a run. Any later error may only follow from that.
     pub(crate) fn has_full_volume(cause: &str) -> bool {
-        errors_in(cause).any(|error| Self::of(error) == Self::Volume)
+        errors_in(cause).any(|error| Self::classify(error) == Self::Volume)
     }
 }
 
@@ -72,15 +71,16 @@ pub(crate) fn is_about_failed_dir(cause: &str) -> bool {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct SignatureTable {
+    /// The stack frames that signatures refer to. Other frames are dropped from a cause.
     frames: Vec<String>,
-    signature: Vec<Signature>,
+    signature: Vec<ErrorSignature>,
 }
 
 /// A known error. It matches a text that has all parts of one list in `when`, and no part in `unless`. `is_general`
 /// marks an error that is often only the result of another one, and `next` is the advice.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct Signature {
+pub(crate) struct ErrorSignature {
     when: Vec<Vec<String>>,
     unless: Vec<String>,
     is_general: bool,
@@ -88,12 +88,12 @@ pub(crate) struct Signature {
     pub(crate) next: Option<String>,
 }
 
-impl Signature {
+impl ErrorSignature {
     /// Returns the signature of an error, or of the cause of a failed startup, which lists the fatal error first.
     ///
     /// A specific signature wins over a general one. The search ends at an unknown exception: an earlier error counts
     /// only if the fatal one has no reason of its own.
-    pub(crate) fn of(cause: &str) -> Option<&'static Self> {
+    pub(crate) fn find(cause: &str) -> Option<&'static Self> {
         let mut general = None;
         for error in errors_in(cause) {
             match SIGNATURES.signature.iter().find(|signature| signature.matches(error)) {
@@ -112,7 +112,6 @@ impl Signature {
     }
 }
 
-/// Checks whether a signature needs this stack frame.
 pub(super) fn needs_frame(frame: &str) -> bool {
     SIGNATURES.frames.iter().any(|needed| frame.contains(needed.as_str()))
 }

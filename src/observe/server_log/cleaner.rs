@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::event::is_process_start;
-use super::exception::java_line;
-use super::last_run::end_of;
-use super::layout::{RedactedLine, Splitter};
+use super::exception::java_trace_text;
+use super::files::read_file_end;
+use super::layout::{LineSplitter, RedactedLine};
 use super::line::LineTime;
 use crate::terms::{TopicPartition, limits};
 
@@ -21,7 +21,7 @@ const SLACK_MS: i64 = 2000;
 pub(crate) struct UncleanablePartition {
     pub partition: TopicPartition,
     /// The time of the log line, in the broker's time zone.
-    pub at: String,
+    pub marked_at: String,
     /// The exception, if one follows.
     pub cause: Option<String>,
 }
@@ -30,39 +30,36 @@ pub(crate) struct UncleanablePartition {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct CleanerLog {
     /// The partitions marked as uncleanable and not cleaned since.
-    pub given_up: Vec<UncleanablePartition>,
+    pub uncleanable: Vec<UncleanablePartition>,
     /// The error that killed a cleaner thread. Kafka does not restart the thread.
-    pub died: Option<String>,
+    pub thread_error: Option<String>,
 }
 
 /// Decides whether a *mark*, Kafka's line that a partition is uncleanable, still applies. It gets the partition and the
 /// line's time in Unix ms.
 type MarkFilter<'a> = &'a dyn Fn(&TopicPartition, i64) -> bool;
 
-/// The cleaner events in one file.
 #[derive(Debug, Default)]
-struct OneFile {
-    /// The uncleanable partitions, with the time of each line.
-    given_up: Vec<(LineTime, UncleanablePartition)>,
+struct CleanerEvents {
+    marks: Vec<(LineTime, UncleanablePartition)>,
     died: Option<(LineTime, String)>,
     /// The last process start. Older events belong to an earlier run.
-    began: Option<LineTime>,
+    process_start: Option<LineTime>,
     /// The last start of the cleaner. It starts with the broker and on a settings change, which creates new threads but
     /// keeps the uncleanable partitions.
-    started: Option<LineTime>,
-    /// The time of the last line.
-    last: Option<LineTime>,
+    cleaner_start: Option<LineTime>,
+    last_time: Option<LineTime>,
     /// The last cleaning of each partition. It clears an earlier mark, as when the topic was recreated.
     cleaned: BTreeMap<TopicPartition, LineTime>,
     /// The event that the next exception belongs to.
-    wants_cause: PendingCause,
+    pending_cause: PendingCause,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum PendingCause {
     #[default]
     Nothing,
-    GivenUp,
+    Uncleanable,
     Died,
 }
 
@@ -78,45 +75,42 @@ impl CleanerLog {
     /// Works like [`Self::read`] on the last `bytes` of each file, and keeps only the marks that `applies` accepts.
     pub(crate) fn read_last(server_log: &Path, began: Option<i64>, bytes: u64, applies: MarkFilter<'_>) -> Self {
         let paths = [server_log.to_owned(), server_log.with_file_name(CLEANER_LOG)];
-        let files: Vec<OneFile> = paths.iter().filter_map(|path| OneFile::open(path, began, bytes, applies)).collect();
-        let starts = files.iter().filter_map(|file| file.started).max();
-        let of_process = files.iter().filter_map(|file| file.began).max();
-        let since = |start: Option<LineTime>, at: LineTime| start.is_none_or(|start| at >= start);
-        let cleaned = |partition: &TopicPartition| {
-            let times = files.iter().filter_map(|file| file.cleaned.get(partition));
-            times.max().copied()
-        };
-        let given_up = files.iter().flat_map(|file| &file.given_up);
-        // If the process start is unknown, use the cleaner's start.
-        let given_up = given_up.filter(|(at, of)| {
-            since(of_process.or(starts), *at) && cleaned(&of.partition).is_none_or(|cleaned| cleaned < *at)
-        });
+        let files: Vec<_> = paths.iter().filter_map(|path| CleanerEvents::open(path, began, bytes, applies)).collect();
+        let cleaner_start = files.iter().filter_map(|file| file.cleaner_start).max();
+        let process_start = files.iter().filter_map(|file| file.process_start).max();
+        let is_since = |start: Option<LineTime>, at: LineTime| start.is_none_or(|start| at >= start);
+        let last_cleaning =
+            |partition: &TopicPartition| files.iter().filter_map(|file| file.cleaned.get(partition)).max().copied();
         let mut found = Self::default();
-        for (_, of) in given_up {
-            if !found.given_up.contains(of) {
-                found.given_up.push(of.clone());
+        for (at, mark) in files.iter().flat_map(|file| &file.marks) {
+            // If the process start is unknown, use the cleaner's start.
+            let is_of_this_run = is_since(process_start.or(cleaner_start), *at);
+            let was_cleaned_since = last_cleaning(&mark.partition).is_some_and(|cleaned| cleaned >= *at);
+            if is_of_this_run && !was_cleaned_since && !found.uncleanable.contains(mark) {
+                found.uncleanable.push(mark.clone());
             }
         }
         let died = files.iter().filter_map(|file| file.died.as_ref());
-        let died = died.filter(|(at, _)| since(of_process.max(starts), *at)).max();
-        found.died = died.map(|(_, cause)| cause.clone());
+        let died = died.filter(|(at, _)| is_since(process_start.max(cleaner_start), *at)).max();
+        found.thread_error = died.map(|(_, cause)| cause.clone());
         found
     }
 }
 
-impl OneFile {
+impl CleanerEvents {
     fn open(path: &Path, began: Option<i64>, bytes: u64, applies: MarkFilter<'_>) -> Option<Self> {
-        let (text, written_at) = end_of(path, bytes).ok()?;
-        let mut file = Self::read(&String::from_utf8_lossy(&text));
-        let zone = LineTime::zone_of(file.last?, written_at.0);
-        file.began = file.began.max(began.map(|time| LineTime(time + zone - SLACK_MS)));
-        file.given_up.retain(|(at, of)| applies(&of.partition, at.0 - zone));
+        let (text, written_at) = read_file_end(path, bytes).ok()?;
+        let mut file = Self::parse(&String::from_utf8_lossy(&text));
+        // Lines have the broker's local time. The file's mtime shows its offset from UTC, in ms.
+        let zone = LineTime::utc_offset_from_mtime(file.last_time?, written_at.0);
+        file.process_start = file.process_start.max(began.map(|time| LineTime(time + zone - SLACK_MS)));
+        file.marks.retain(|(at, mark)| applies(&mark.partition, at.0 - zone));
         Some(file)
     }
 
-    fn read(text: &str) -> Self {
+    fn parse(text: &str) -> Self {
         let mut file = Self::default();
-        let mut splitter = Splitter::default();
+        let mut splitter = LineSplitter::default();
         splitter.feed(text.as_bytes(), &mut |entry| file.take(entry));
         splitter.finish(&mut |entry| file.take(entry));
         file
@@ -124,56 +118,55 @@ impl OneFile {
 
     fn take(&mut self, entry: RedactedLine<'_>) {
         let (at, parsed) = match entry {
-            RedactedLine::Line(at, parsed) => (at, parsed),
+            RedactedLine::Parsed(at, parsed) => (at, parsed),
             RedactedLine::Text(line) => {
                 // The cleaner's report starts on a new line, without a time.
-                if let Some((partition, at)) = cleaned(line).zip(self.last) {
+                if let (Some(partition), Some(at)) = (cleaned_partition(line), self.last_time) {
                     self.cleaned.insert(partition, at);
                 }
-                if self.wants_cause != PendingCause::Nothing {
-                    self.take_cause(java_line(line).unwrap_or(line).trim());
+                if self.pending_cause != PendingCause::Nothing {
+                    self.take_cause(java_trace_text(line).unwrap_or(line).trim());
                 }
                 return;
             }
         };
-        self.wants_cause = PendingCause::Nothing;
-        self.last = Some(at);
+        self.pending_cause = PendingCause::Nothing;
+        self.last_time = Some(at);
         let message = parsed.message;
         if is_process_start(message) {
-            self.began = Some(at);
+            self.process_start = Some(at);
         } else if message.contains("Starting the log cleaner") {
-            self.started = Some(at);
-        } else if let Some(partition) = given_up(message) {
-            self.given_up.retain(|(_, of)| of.partition != partition);
+            self.cleaner_start = Some(at);
+        } else if let Some(partition) = marked_partition(message) {
+            self.marks.retain(|(_, mark)| mark.partition != partition);
             let without_ms = at.to_string().get(..19).unwrap_or_default().to_owned();
-            self.given_up.push((at, UncleanablePartition { partition, at: without_ms, cause: None }));
-            self.wants_cause = PendingCause::GivenUp;
+            self.marks.push((at, UncleanablePartition { partition, marked_at: without_ms, cause: None }));
+            self.pending_cause = PendingCause::Uncleanable;
         } else if message.contains("kafka-log-cleaner-thread-") && message.contains("Error due to") {
             self.died = Some((at, "an error that the log does not name".to_owned()));
-            self.wants_cause = PendingCause::Died;
+            self.pending_cause = PendingCause::Died;
         }
     }
 
     /// Handles a line of a stack trace. The last "Caused by" is the cause.
     fn take_cause(&mut self, line: &str) {
-        let by = line.strip_prefix("Caused by: ");
-        let is_first = !line.is_empty() && !line.starts_with("at ") && !line.starts_with("...");
-        match self.wants_cause {
-            PendingCause::GivenUp => {
-                let Some((_, last)) = self.given_up.last_mut() else {
-                    return;
-                };
-                if let Some(cause) = by.or((is_first && last.cause.is_none()).then_some(line)) {
-                    last.cause = Some(cause.to_owned());
+        let caused_by = line.strip_prefix("Caused by: ");
+        let is_exception = !line.is_empty() && !line.starts_with("at ") && !line.starts_with("...");
+        match self.pending_cause {
+            PendingCause::Uncleanable => {
+                if let Some((_, mark)) = self.marks.last_mut()
+                    && (caused_by.is_some() || (is_exception && mark.cause.is_none()))
+                {
+                    mark.cause = Some(caused_by.unwrap_or(line).to_owned());
                 }
             }
-            PendingCause::Died if by.is_some() || is_first => {
+            PendingCause::Died if caused_by.is_some() || is_exception => {
                 if let Some((_, cause)) = &mut self.died {
-                    by.unwrap_or(line).clone_into(cause);
+                    caused_by.unwrap_or(line).clone_into(cause);
                 }
                 // A trace starts with the exception. Frames and causes follow it.
-                if by.is_none() {
-                    self.wants_cause = PendingCause::Nothing;
+                if caused_by.is_none() {
+                    self.pending_cause = PendingCause::Nothing;
                 }
             }
             PendingCause::Died | PendingCause::Nothing => {}
@@ -182,7 +175,7 @@ impl OneFile {
 }
 
 /// Returns the partition of "… Marking its partition (T-P) as uncleanable".
-fn given_up(message: &str) -> Option<TopicPartition> {
+fn marked_partition(message: &str) -> Option<TopicPartition> {
     let (_, rest) = message.split_once("Marking its partition (")?;
     let (name, _) = rest.split_once(") as uncleanable")?;
     partition_of(name)
@@ -190,7 +183,7 @@ fn given_up(message: &str) -> Option<TopicPartition> {
 
 /// Returns the partition of "Log cleaner thread 0 cleaned log T-P (dirty section = [0, 9])", which Kafka logs after a
 /// cleaning.
-fn cleaned(message: &str) -> Option<TopicPartition> {
+fn cleaned_partition(message: &str) -> Option<TopicPartition> {
     let (_, rest) = message.split_once(" cleaned log ")?;
     let (name, _) = rest.split_once(" (dirty section")?;
     partition_of(name.trim())
@@ -227,19 +220,19 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
     fn an_uncleanable_partition_is_reported_until_the_cleaner_restarts() {
         let found = read(GAVE_UP);
         assert_eq!(
-            found.given_up,
+            found.uncleanable,
             [UncleanablePartition {
                 partition: TopicPartition::new("a.b-c", 12),
-                at: "2026-11-30 14:02:03".to_owned(),
+                marked_at: "2026-11-30 14:02:03".to_owned(),
                 cause: Some(
                     "java.lang.IllegalStateException: This log contains a message larger than maximum allowable size"
                         .to_owned()
                 ),
             }]
         );
-        assert_eq!(found.died, None);
+        assert_eq!(found.thread_error, None);
         let twice = read(&GAVE_UP.repeat(2));
-        assert_eq!(twice.given_up.len(), 1);
+        assert_eq!(twice.uncleanable.len(), 1);
         let again =
             format!("{GAVE_UP}[2026-11-30 15:00:00,000] INFO Starting the log cleaner (kafka.log.LogCleaner)\n");
         assert_eq!(read(&again), CleanerLog::default());
@@ -264,16 +257,16 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
             // In the opposite order the partition stays uncleanable.
             let before = more.replace("15:00:00", "13:00:00").replace("14:02:05", "13:02:05");
             std::fs::write(&server, before).unwrap();
-            assert_eq!(CleanerLog::read(&server, None).given_up.len(), 1, "{more}");
+            assert_eq!(CleanerLog::read(&server, None).uncleanable.len(), 1, "{more}");
         }
         // A settings change restarts the cleaner and keeps the uncleanable partitions.
         let first =
             "[2026-11-30 13:00:00,000] INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.X$)\n";
         let again = "[2026-11-30 15:00:00,000] INFO Starting the log cleaner (kafka.log.LogCleaner)\n";
         let reconfigured = read(&format!("{first}{GAVE_UP}{again}"));
-        assert_eq!(reconfigured.given_up.len(), 1);
+        assert_eq!(reconfigured.uncleanable.len(), 1);
         let other = later[1].replace("a.b-c-12", "a.b-c-1");
-        assert_eq!(read(&format!("{GAVE_UP}{other}")).given_up.len(), 1);
+        assert_eq!(read(&format!("{GAVE_UP}{other}")).uncleanable.len(), 1);
     }
 
     #[test]
@@ -289,7 +282,7 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
         let read = |seconds: i64| {
             let began = 1_796_047_324_000 - 3 * 3_600_000 + seconds * 1000;
             let found = CleanerLog::read(&dir.path().join("server.log"), Some(began));
-            found.given_up.len()
+            found.uncleanable.len()
         };
         assert_eq!((read(-60), read(60)), (1, 0));
     }
@@ -301,7 +294,7 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
 java.lang.IllegalArgumentException: Malformed line in checkpoint file
 \tat kafka.x(y.scala:1)
 ";
-        let died = read(text).died.unwrap();
+        let died = read(text).thread_error.unwrap();
         assert!(died.starts_with("java.lang.IllegalArgumentException"), "{died}");
     }
 }

@@ -9,11 +9,10 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use super::journal::journal_end;
-use super::last_run::log_end;
+use super::files::read_log_end;
+use super::journal::read_journal_end;
 use crate::terms::limits;
 
-/// The cluster id with which a node has started.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LoggedClusterId {
     pub(crate) node_id: i32,
@@ -28,7 +27,7 @@ impl LoggedClusterId {
         if !path.is_file() {
             return Vec::new();
         }
-        let (mut texts, _) = log_end(path, limits::ROTATED_LOGS.bytes()).unwrap_or_default();
+        let (mut texts, _) = read_log_end(path, limits::ROTATED_LOGS.bytes()).unwrap_or_default();
         let mut start = Vec::new();
         if File::open(path).and_then(|file| file.take(limits::LAST_RUN.bytes()).read_to_end(&mut start)).is_ok() {
             texts.push(start);
@@ -37,15 +36,15 @@ impl LoggedClusterId {
     }
 
     pub(crate) fn in_journal(unit: &str) -> Vec<Self> {
-        Self::in_text(&journal_end(unit).unwrap_or_default())
+        Self::in_text(&read_journal_end(unit).unwrap_or_default())
     }
 
     fn in_text(text: &[u8]) -> Vec<Self> {
         let text = String::from_utf8_lossy(text);
-        text.lines().filter_map(|line| Self::of_broker(line).or_else(|| Self::of_controller(line))).collect()
+        text.lines().filter_map(|line| Self::parse_broker(line).or_else(|| Self::parse_controller(line))).collect()
     }
 
-    fn of_broker(line: &str) -> Option<Self> {
+    fn parse_broker(line: &str) -> Option<Self> {
         let (_, rest) = line.split_once("] Incarnation ")?;
         let (incarnation, rest) = rest.split_once(" of broker ")?;
         let (node, rest) = rest.split_once(" in cluster ")?;
@@ -56,7 +55,7 @@ impl LoggedClusterId {
         })
     }
 
-    fn of_controller(line: &str) -> Option<Self> {
+    fn parse_controller(line: &str) -> Option<Self> {
         let (before, rest) = line.split_once("] Creating new QuorumController with clusterId ")?;
         let node = before.rsplit(['=', ' ']).next()?;
         Some(Self { node_id: node.parse().ok()?, cluster_id: leading_id(rest)?, incarnation: None })

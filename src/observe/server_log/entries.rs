@@ -9,19 +9,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::exception::{cause, java_line, jvm_failure, nested_cause};
-use super::failed_start::is_error;
-use super::files::{self, FileTail};
-use super::journal::journal_lines;
-use super::last_run::{ends_of, newest_failure};
+use super::exception::{caused_by_in_line, exception_in_line, java_trace_text, jvm_failure};
+use super::failed_start::has_error_word;
+use super::files::{self, FileTail, read_file_ends};
+use super::journal::read_journal_lines;
+use super::last_run::newest_failure;
 use super::layout::{RedactedLine, pattern};
 use super::line::{LineTime, LogLevel, LogLine};
 use super::reader::ServerLogReader;
 use super::startup::LoggedStartups;
-use crate::observe::container_engine::refresh_output;
+use crate::observe::container_engine::refresh_output_copy;
 use crate::terms::limits;
 
-/// The characters of a line that are kept.
 const MAX_LINE_CHARS: usize = 4000;
 /// The lines after its message that an entry keeps. Kafka's dump of its configuration has about 400.
 const MAX_FOLDED_LINES: usize = 1000;
@@ -46,13 +45,12 @@ pub(crate) struct LogEntry {
     pub(crate) message: String,
     pub(crate) logger: String,
     /// The lines after the message. They are usually a stack trace.
-    pub(crate) folded: Vec<String>,
-    /// The number of further lines that were not kept.
-    pub(crate) omitted: u64,
+    pub(crate) trace_lines: Vec<String>,
+    pub(crate) omitted_lines: u64,
     /// The innermost exception of the stack trace.
     pub(crate) exception: Option<String>,
     /// Entries that differ only in their numbers, ids and partitions have the same pattern.
-    pub(crate) pattern: u64,
+    pub(crate) pattern_hash: u64,
 }
 
 impl LogEntry {
@@ -61,15 +59,15 @@ impl LogEntry {
     }
 
     fn fold(&mut self, line: &str) {
-        let first_exception = || if self.exception.is_none() { cause(line) } else { None };
-        if let Some(exception) = nested_cause(line).or_else(first_exception) {
+        let first_exception = || if self.exception.is_none() { exception_in_line(line) } else { None };
+        if let Some(exception) = caused_by_in_line(line).or_else(first_exception) {
             self.exception = Some(printable(exception));
             self.update_pattern();
         }
-        if self.folded.len() < MAX_FOLDED_LINES {
-            self.folded.push(trace_line(line));
+        if self.trace_lines.len() < MAX_FOLDED_LINES {
+            self.trace_lines.push(trace_line(line));
         } else {
-            self.omitted += 1;
+            self.omitted_lines += 1;
         }
     }
 
@@ -82,7 +80,7 @@ impl LogEntry {
                 word.hash(&mut hasher);
             }
         }
-        self.pattern = hasher.finish();
+        self.pattern_hash = hasher.finish();
     }
 }
 
@@ -91,7 +89,7 @@ impl LogEntry {
 pub(crate) struct LogEntries {
     pub(crate) all: VecDeque<Arc<LogEntry>>,
     /// The id of the entry that explains why the broker's last run has failed.
-    pub(crate) cause: Option<u64>,
+    pub(crate) cause_id: Option<u64>,
 }
 
 /// Turns the bytes of a log into entries. It forgets the oldest ones, so its memory is bounded.
@@ -99,13 +97,13 @@ pub(crate) struct LogEntries {
 pub(crate) struct EntryReader {
     reader: ServerLogReader,
     startups: LoggedStartups,
-    window: Window,
+    recent: RecentEntries,
     /// Whether the bytes up to the next line end are the rest of a line that was skipped.
     is_inside_line: bool,
 }
 
 #[derive(Debug, Default)]
-struct Window {
+struct RecentEntries {
     entries: VecDeque<Arc<LogEntry>>,
     bytes: usize,
     has_dated_line: bool,
@@ -114,6 +112,7 @@ struct Window {
 }
 
 impl EntryReader {
+    /// `ms` is the log's last write in Unix ms, or `None` for now. It dates the lines that have only a time of day.
     fn written_around(ms: Option<i64>) -> Self {
         Self { reader: ServerLogReader::written_around(ms), ..Self::default() }
     }
@@ -126,7 +125,7 @@ impl EntryReader {
             self.is_inside_line = false;
             bytes = bytes.get(end + 1..).unwrap_or_default();
         }
-        self.reader.feed_entries(bytes, |entry| self.window.take(entry), |event| self.startups.take(event));
+        self.reader.feed_with_lines(bytes, |entry| self.recent.add(entry), |event| self.startups.add_event(event));
     }
 
     /// Ends a file. The next bytes begin a new line.
@@ -136,8 +135,8 @@ impl EntryReader {
 
     pub(crate) fn entries(&self) -> LogEntries {
         LogEntries {
-            all: self.window.entries.clone(),
-            cause: self.window.outside_error.or_else(|| self.logged_cause()),
+            all: self.recent.entries.clone(),
+            cause_id: self.recent.outside_error.or_else(|| self.logged_cause()),
         }
     }
 
@@ -146,7 +145,7 @@ impl EntryReader {
         let problem = newest_failure(&self.startups)?;
         let text = printable(problem.event.error_text()?);
         let is_at_that_time = |entry: &&Arc<LogEntry>| entry.time.is_none_or(|time| time == problem.time);
-        let mut candidates = self.window.entries.iter().rev().filter(is_at_that_time);
+        let mut candidates = self.recent.entries.iter().rev().filter(is_at_that_time);
         let same_text = candidates.clone().find(|entry| entry.message.contains(&text));
         // The event of a failed registration has a text of its own.
         let entry = same_text.or_else(|| candidates.find(|entry| entry.time.is_some() && entry.is_problem()))?;
@@ -154,10 +153,11 @@ impl EntryReader {
     }
 }
 
-impl Window {
-    fn take(&mut self, entry: RedactedLine<'_>) {
+impl RecentEntries {
+    /// Adds a line, and drops the oldest entries if the memory limit is exceeded.
+    fn add(&mut self, entry: RedactedLine<'_>) {
         match entry {
-            RedactedLine::Line(time, line) => {
+            RedactedLine::Parsed(time, line) => {
                 self.has_dated_line = true;
                 self.add_line(Some(time), line);
             }
@@ -167,7 +167,7 @@ impl Window {
         while self.bytes > limits::LAST_RUN.len()
             && let Some(oldest) = self.entries.pop_front()
         {
-            let lines = std::iter::once(&oldest.message).chain(&oldest.folded);
+            let lines = std::iter::once(&oldest.message).chain(&oldest.trace_lines);
             self.bytes -= lines.map(|line| size_of_line(line)).sum::<usize>();
         }
     }
@@ -177,9 +177,10 @@ impl Window {
         self.push(time, Some(line.level), line.message, line.logger);
     }
 
+    /// Adds a line without a time and a level. It is folded into the last entry, unless it is an error of its own.
     fn add_text(&mut self, text: &str) {
         if !self.has_dated_line
-            && let Some(line) = pattern::without_time(text)
+            && let Some(line) = pattern::split_without_time(text)
         {
             return self.add_line(None, line);
         }
@@ -192,9 +193,9 @@ impl Window {
         match self.entries.back_mut() {
             Some(last) if last_level.is_some() => {
                 let last = Arc::make_mut(last);
-                let before = last.folded.len();
+                let new_index = last.trace_lines.len();
                 last.fold(text);
-                self.bytes += last.folded.get(before).map_or(0, |line| size_of_line(line));
+                self.bytes += last.trace_lines.get(new_index).map_or(0, |line| size_of_line(line));
             }
             _ => {
                 self.push(None, None, text, "");
@@ -219,17 +220,17 @@ fn outside_error(text: &str, last_level: Option<LogLevel>) -> Option<&str> {
     if let Some(failure) = jvm_failure(text) {
         return Some(failure);
     }
-    let is_in_trace = last_level.is_some() && java_line(text).is_some();
+    let is_in_trace = last_level.is_some() && java_trace_text(text).is_some();
     let is_indented = text.starts_with(char::is_whitespace);
     if last_level >= Some(LogLevel::Warn) || is_in_trace || is_indented {
         return None;
     }
-    is_error(text).then_some(text)
+    has_error_word(text).then_some(text)
 }
 
 /// Returns a line after a message, without the prefix that the journal or a collector gives a stack trace.
 fn trace_line(line: &str) -> String {
-    match java_line(line) {
+    match java_trace_text(line) {
         Some(frame) if frame.starts_with("at ") => format!("  {}", printable(frame)),
         Some(text) => printable(text),
         None => printable(line),
@@ -255,7 +256,6 @@ fn size_of_line(line: &str) -> usize {
     line.len() + OVERHEAD_BYTES
 }
 
-/// Where a broker logs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LogLocation {
     File(PathBuf),
@@ -284,7 +284,7 @@ impl LogFollower {
     /// Opens the log. If its file is short, the ends of its rotated files are read first.
     pub(crate) fn open(location: &LogLocation) -> io::Result<Self> {
         match location {
-            LogLocation::File(path) => Self::of_file(path),
+            LogLocation::File(path) => Self::open_file(path),
             LogLocation::Journal(unit) => Ok(Self {
                 input: Input::Journal { unit: unit.clone(), cursor: None },
                 reader: EntryReader::written_around(None),
@@ -292,16 +292,15 @@ impl LogFollower {
         }
     }
 
-    fn of_file(path: &Path) -> io::Result<Self> {
+    fn open_file(path: &Path) -> io::Result<Self> {
         let tail = FileTail::open(path)?;
-        let mut reader = EntryReader::written_around(Some(tail.written_at()?));
-        let left = MAX_POLL_BYTES.saturating_sub(tail.unread()?);
-        if left > 0 {
+        let mut reader = EntryReader::written_around(Some(tail.modified_ms()?));
+        let bytes_left = MAX_POLL_BYTES.saturating_sub(tail.unread_bytes()?);
+        if bytes_left > 0 {
             // The newest lines are worth showing even if an older file cannot be read.
-            let (older, _) = ends_of(&files::rotated_files(path), left).unwrap_or_default();
-            if older.iter().map(|text| text.len() as u64).sum::<u64>() == left {
-                reader.is_inside_line = true;
-            }
+            let (older, _) = read_file_ends(&files::rotated_files(path), bytes_left).unwrap_or_default();
+            // If the limit was reached, the first text starts inside a line.
+            reader.is_inside_line = older.iter().map(|text| text.len() as u64).sum::<u64>() == bytes_left;
             for text in older {
                 reader.feed(&text);
                 reader.end_file();
@@ -332,7 +331,8 @@ impl LogFollower {
 }
 
 fn poll_file(tail: &mut FileTail, reader: &mut EntryReader) -> io::Result<bool> {
-    refresh_output(&tail.path);
+    // The file may be krescue's copy of `docker logs`, which must first get the newest lines.
+    refresh_output_copy(&tail.path);
     if tail.skip_to_last(MAX_POLL_BYTES)? {
         reader.end_file();
         reader.is_inside_line = true;
@@ -357,7 +357,7 @@ fn poll_file(tail: &mut FileTail, reader: &mut EntryReader) -> io::Result<bool> 
 fn poll_journal(unit: &str, cursor: &mut Option<String>, reader: &mut EntryReader) -> io::Result<bool> {
     let after = cursor.as_ref().map(|cursor| format!("--after-cursor={cursor}"));
     let options: Vec<&str> = std::iter::once("--show-cursor").chain(after.as_deref()).collect();
-    let output = journal_lines(unit, &options).ok_or_else(|| io::Error::other("journalctl cannot be run"))?;
+    let output = read_journal_lines(unit, &options).ok_or_else(|| io::Error::other("journalctl cannot be run"))?;
     let Some((lines, newest)) = split_cursor(&output) else {
         return Ok(false);
     };
@@ -393,7 +393,7 @@ mod tests {
     }
 
     fn cause_of(log: &LogEntries) -> Option<&LogEntry> {
-        log.all.iter().map(|entry| &**entry).find(|entry| Some(entry.id) == log.cause)
+        log.all.iter().map(|entry| &**entry).find(|entry| Some(entry.id) == log.cause_id)
     }
 
     #[test]
@@ -407,7 +407,7 @@ mod tests {
         let log = read(&lines.map(|line| format!("2026-11-30T07:51:11+0000 host kafka[811]: {line}\n")).concat());
         assert_eq!(log.all.len(), 1);
         let frame = "  at kafka.log.LogManager.loadLogs(LogManager.scala:300)";
-        assert_eq!(log.all[0].folded, [lines[1], frame, lines[3]]);
+        assert_eq!(log.all[0].trace_lines, [lines[1], frame, lines[3]]);
         assert_eq!(log.all[0].exception.as_deref(), Some("java.io.IOException: Map failed"));
     }
 
@@ -416,8 +416,8 @@ mod tests {
         let line = |text: &str| format!("[2026-11-30 07:51:11,146] WARN {text} (k.L)\n");
         let texts = ["Fetch of orders-1 took 17 ms", "Fetch of clicks-12 took 3 ms", "Fetch of orders-1 failed"];
         let log = read(&texts.map(line).concat());
-        assert_eq!(log.all[0].pattern, log.all[1].pattern);
-        assert_ne!(log.all[0].pattern, log.all[2].pattern);
+        assert_eq!(log.all[0].pattern_hash, log.all[1].pattern_hash);
+        assert_ne!(log.all[0].pattern_hash, log.all[2].pattern_hash);
     }
 
     #[test]
@@ -426,7 +426,7 @@ mod tests {
             let log = read(&format!("{START}{error}\nError: A fatal exception has occurred.\n"));
             let cause = cause_of(&log).unwrap();
             assert_eq!((cause.message.as_str(), cause.is_problem()), (error, true));
-            assert_eq!(read(&format!("{START}{error}\n{START}{STARTED}")).cause, None, "Kafka has started since");
+            assert_eq!(read(&format!("{START}{error}\n{START}{STARTED}")).cause_id, None, "Kafka has started since");
         }
     }
 
@@ -435,13 +435,13 @@ mod tests {
         let failed = format!("{START}[2026-11-30 07:51:11,146] ERROR Exiting Kafka due to fatal exception (k.K)\n");
         let again = format!("{failed}{}", START.replace(":10,", ":20,"));
         assert_eq!(cause_of(&read(&again)).unwrap().message, "Exiting Kafka due to fatal exception");
-        assert_eq!(read(&format!("{again}{STARTED}")).cause, None);
+        assert_eq!(read(&format!("{again}{STARTED}")).cause_id, None);
     }
 
     #[test]
     fn no_control_character_is_kept() {
         let log = read("[2026-11-30 07:51:11,146] WARN a\x1b]0;title\x07b\u{9b}2J (k.L)\n\tx\x08\x1b[2J\n");
-        let texts = log.all[0].folded.iter().chain([&log.all[0].message]);
+        let texts = log.all[0].trace_lines.iter().chain([&log.all[0].message]);
         assert_eq!(texts.filter(|text| !text.contains(char::is_control)).count(), 2);
     }
 
@@ -455,7 +455,7 @@ mod tests {
         reader.feed("\tat a.B.c(B.java:1)\n".repeat(1200).as_bytes());
         let log = reader.entries();
         assert!((3900..=4096).contains(&log.all.len()), "8 MiB hold 4,096 such lines, not {}", log.all.len());
-        assert_eq!(log.all.back().map(|last| (last.folded.len(), last.omitted)), Some((1000, 200)));
+        assert_eq!(log.all.back().map(|last| (last.trace_lines.len(), last.omitted_lines)), Some((1000, 200)));
     }
 
     fn line(message: &str) -> String {

@@ -6,15 +6,14 @@ use super::line::{LogLevel, LogLine};
 use super::reader::METADATA_LOG;
 use crate::terms::{Offset, Position, TopicPartition};
 
-/// The bytes that are kept of an error's text.
-const TEXT_CAP: usize = 2048;
+const MAX_TEXT_BYTES: usize = 2048;
 /// Starts the errors that a broker-only node logs, without exiting, for metadata that it cannot load.
-pub(crate) const LOADING_FAULT: &str = "Encountered metadata loading fault: ";
+pub(crate) const LOADING_FAULT_PREFIX: &str = "Encountered metadata loading fault: ";
 
 /// Starts the fatal error of a broker whose registration has timed out.
-pub(super) const NOT_REGISTERED: &str = "Shutting down because we were unable to register";
+pub(super) const NOT_REGISTERED_PREFIX: &str = "Shutting down because we were unable to register";
 /// Starts the messages about a node's connections to the controllers.
-pub(super) const RAFT_CLIENT: &str = "[RaftManager ";
+pub(super) const RAFT_PREFIX: &str = "[RaftManager ";
 
 /// A startup event in the server log. Paths are as the broker sees them.
 ///
@@ -98,25 +97,25 @@ impl StartupEvent {
     /// Returns the startup event in `line`. Most lines have none.
     pub fn parse(line: &LogLine<'_>) -> Option<Self> {
         let message = line.message;
+        // The first letter rules out most messages cheaply. A new message may need its letter here.
         let known = match message.as_bytes().first()? {
-            b'[' => prefixed(message),
-            b'S' => shutdown_event(message),
-            b'A' | b'L' | b'R' | b'N' | b'C' | b'E' | b'F' | b'T' | b'K' => plain(message),
+            b'[' => prefixed_event(message),
+            b'S' => skip_or_stop_event(message),
+            b'A' | b'L' | b'R' | b'N' | b'C' | b'E' | b'F' | b'T' | b'K' => plain_event(message),
             _ => None,
         };
         known.or_else(|| {
             if is_fatal(line) {
-                return Some(Self::Fatal(capped(message).to_owned()));
+                return Some(Self::Fatal(capped_text(message).to_owned()));
             }
             if line.level < LogLevel::Error || is_noise(line) {
                 return None;
             }
             // The dump of a controller's response differs at each retry.
-            Some(Self::Error(capped(message.split(": InboundResponse(").next()?).to_owned()))
+            Some(Self::Error(capped_text(message.split(": InboundResponse(").next()?).to_owned()))
         })
     }
 
-    /// Returns Kafka's message, if the event is an error.
     pub(super) fn error_text(&self) -> Option<&str> {
         match self {
             Self::Error(text) | Self::Fatal(text) | Self::MetadataNotApplied { what: text } => Some(text),
@@ -166,9 +165,9 @@ pub(crate) fn announces_exit(message: &str) -> bool {
     ["Fatal error during ", "Exiting Kafka", "Exiting because "].iter().any(|part| message.contains(part))
 }
 
-/// Limits a text to `TEXT_CAP` bytes. An error message may contain a whole request.
-pub(super) fn capped(text: &str) -> &str {
-    text.get(..text.floor_char_boundary(TEXT_CAP)).unwrap_or(text)
+/// Limits a text to `MAX_TEXT_BYTES` bytes. An error message may contain a whole request.
+pub(super) fn capped_text(text: &str) -> &str {
+    text.get(..text.floor_char_boundary(MAX_TEXT_BYTES)).unwrap_or(text)
 }
 
 /// Returns whether an error never ends a startup.
@@ -188,8 +187,8 @@ fn is_noise(line: &LogLine<'_>) -> bool {
 }
 
 /// Parses a message that has no `[Component]` prefix.
-fn plain(message: &str) -> Option<StartupEvent> {
-    if let Some(event) = older_event(message) {
+fn plain_event(message: &str) -> Option<StartupEvent> {
+    if let Some(event) = legacy_event(message) {
         return Some(event);
     }
     if let Some(rest) = message.strip_prefix("Completed load of ") {
@@ -248,7 +247,8 @@ pub(super) fn is_process_start(message: &str) -> bool {
     message.starts_with("Registered ") && message.contains("kafka.Log4jController")
 }
 
-fn shutdown_event(message: &str) -> Option<StartupEvent> {
+/// Parses the messages that start with `S`: a skipped recovery, a shutdown, or a log dir that goes offline.
+fn skip_or_stop_event(message: &str) -> Option<StartupEvent> {
     if let Some(rest) = message.strip_prefix("Skipping recovery of ") {
         let (logs, dir) = logs_of_dir(rest, " since clean shutdown file was found")?;
         return Some(StartupEvent::DirClean { dir, logs });
@@ -257,7 +257,7 @@ fn shutdown_event(message: &str) -> Option<StartupEvent> {
         return Some(StartupEvent::Fatal(message.to_owned()));
     }
     let Some(dir) = message.strip_prefix("Stopped serving replicas in dir ") else {
-        return older_event(message);
+        return legacy_event(message);
     };
     Some(StartupEvent::DirOffline { dir: dir.to_owned() })
 }
@@ -304,7 +304,7 @@ fn log_loaded(rest: &str) -> Option<StartupEvent> {
 }
 
 /// Parses a message that starts with Kafka's context in brackets, such as `[LogLoader partition=t-0, dir=/d]`.
-fn prefixed(message: &str) -> Option<StartupEvent> {
+fn prefixed_event(message: &str) -> Option<StartupEvent> {
     // Kafka 2.8 has no separate loader.
     let of_log = message.strip_prefix("[LogLoader partition=");
     if let Some(rest) = of_log.or_else(|| message.strip_prefix("[Log partition=")) {
@@ -316,7 +316,9 @@ fn prefixed(message: &str) -> Option<StartupEvent> {
         // 3.5 and 3.6 log no space after the bracket, and 2.8 logs "Writing".
         let (log, text) = rest.split_once(']')?;
         let (verb, rest) = text.split_once(" producer snapshot at offset ")?;
-        let rest = matches!(verb.trim_start(), "Wrote" | "Writing").then_some(rest)?;
+        if !matches!(verb.trim_start(), "Wrote" | "Writing") {
+            return None;
+        }
         return Some(StartupEvent::SnapshotWritten {
             log: log.to_owned(),
             offset: Offset(rest.split(' ').next()?.parse().ok()?),
@@ -328,7 +330,7 @@ fn prefixed(message: &str) -> Option<StartupEvent> {
     let (component, text) = message.split_once("] ")?;
     let component = component.split([' ', '=']).next()?;
     match component {
-        "[BrokerLifecycleManager" => lifecycle(text),
+        "[BrokerLifecycleManager" => lifecycle_event(text),
         "[KafkaRaftServer" => (text == "Kafka Server started").then_some(StartupEvent::Started),
         "[KafkaServer" => (text == "started").then_some(StartupEvent::Started),
         "[BrokerServer" if text.starts_with("Fatal error during broker startup") => {
@@ -343,12 +345,12 @@ fn prefixed(message: &str) -> Option<StartupEvent> {
         "[SocketServer" if text == "Enabling request processing." => {
             message.contains("BROKER, ").then_some(StartupEvent::Unfenced)
         }
-        "[ReplicaManager" => shutdown_event(text),
+        "[ReplicaManager" => skip_or_stop_event(text),
         _ => None,
     }
 }
 
-fn lifecycle(text: &str) -> Option<StartupEvent> {
+fn lifecycle_event(text: &str) -> Option<StartupEvent> {
     if text.starts_with("Unable to register broker ") {
         let (_, error) = text.split_once("returned error ")?;
         return Some(StartupEvent::RegistrationRefused { error: error.trim().to_owned() });
@@ -361,7 +363,7 @@ fn lifecycle(text: &str) -> Option<StartupEvent> {
     if text.starts_with("The broker has been unfenced.") {
         return Some(StartupEvent::Unfenced);
     }
-    text.starts_with(NOT_REGISTERED).then(|| StartupEvent::Fatal(text.to_owned()))
+    text.starts_with(NOT_REGISTERED_PREFIX).then(|| StartupEvent::Fatal(text.to_owned()))
 }
 
 /// Returns the event in a message of Kafka's `LogLoader` about the partition `log` in the log dir `dir`.
@@ -419,7 +421,7 @@ fn removed_segment(text: &str) -> Option<RemovedSegment> {
 }
 
 /// Returns the event in a message without a prefix that only older releases, or brokers in ZooKeeper mode, log.
-fn older_event(message: &str) -> Option<StartupEvent> {
+fn legacy_event(message: &str) -> Option<StartupEvent> {
     let dir = |start: &str, end: &str| {
         let dir = message.strip_prefix(start)?.strip_suffix(end)?;
         Some(dir.to_owned())
@@ -442,5 +444,5 @@ pub(super) fn inline_cause(message: &str) -> Option<StartupEvent> {
     let cause = rest.trim_start_matches(|c: char| c.is_ascii_digit()).strip_prefix(": ")?;
     // The message ends with the exception's own cause, which is usually absent.
     let cause = cause.strip_suffix(". null").unwrap_or(cause);
-    Some(StartupEvent::Cause(capped(cause).to_owned()))
+    Some(StartupEvent::Cause(capped_text(cause).to_owned()))
 }

@@ -4,8 +4,8 @@
 //! that have the cause are often no errors.
 
 use super::cause_kind::ErrorCauseKind;
-use super::event::{NOT_REGISTERED, RAFT_CLIENT, StartupEvent, capped};
-use super::exception::cause;
+use super::event::{NOT_REGISTERED_PREFIX, RAFT_PREFIX, StartupEvent, capped_text};
+use super::exception::exception_in_line;
 use super::line::{LineTime, LogLevel, LogLine};
 use super::startup::LoggedProblem;
 
@@ -49,20 +49,20 @@ pub(crate) fn errors_in(cause: &str) -> impl Iterator<Item = &str> {
     cause.split(EARLIER_ERROR)
 }
 
-/// What the log shows so far about the reason for a failure.
+/// What the log shows so far about the reason for a failure. Its numbers refer to the startup's list of problems.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct FailureEvidence {
     /// The number of problems after which the startup still reached its next phase.
-    pub(super) survived: usize,
+    pub(super) survived_count: usize,
     /// The index of the problem that is the first fault in loading the metadata log.
-    pub(super) loading_fault: Option<usize>,
+    pub(super) loading_fault_index: Option<usize>,
     /// Whether Kafka failed to pass the metadata on to the broker, which then waits forever.
     pub(super) hangs: bool,
 }
 
 impl FailureEvidence {
     /// Returns the first fatal error, with the error that explains it; `None` if no line is fatal.
-    pub(super) fn fatal(&self, problems: &[LoggedProblem]) -> Option<String> {
+    pub(super) fn fatal_cause(&self, problems: &[LoggedProblem]) -> Option<String> {
         let FatalLines { main, earlier } = self.fatal_lines(problems)?;
         Some(match earlier {
             Some(error) => format!("{}{EARLIER_ERROR}{}", describe(main), describe(error)),
@@ -70,18 +70,17 @@ impl FailureEvidence {
         })
     }
 
-    /// Returns why the startup hangs; `None` if it does not.
-    pub(super) fn hang(&self, problems: &[LoggedProblem]) -> Option<String> {
+    pub(super) fn hang_cause(&self, problems: &[LoggedProblem]) -> Option<String> {
         Some(format!("{HANGS}: {}", describe(self.hang_line(problems)?)))
     }
 
     /// Returns the error after which a log breaks off at `last` without a fatal line.
-    pub(super) fn last_error(&self, problems: &[LoggedProblem], last: LineTime) -> Option<String> {
+    pub(super) fn last_error_cause(&self, problems: &[LoggedProblem], last: LineTime) -> Option<String> {
         Some(format!("{} (the log ends after this error)", describe(self.last_error_line(problems, last)?)))
     }
 
-    /// Returns the logged problem that best explains the failure: the one that `fatal`, `hang` or `last_error` quotes
-    /// first, tried in this order.
+    /// Returns the logged problem that best explains the failure: the one that `fatal_cause`, `hang_cause` or
+    /// `last_error_cause` quotes first, tried in this order.
     pub(super) fn main_line<'a>(&self, problems: &'a [LoggedProblem], last: LineTime) -> Option<&'a LoggedProblem> {
         let fatal = self.fatal_lines(problems).map(|lines| lines.main);
         fatal.or_else(|| self.hang_line(problems)).or_else(|| self.last_error_line(problems, last))
@@ -92,9 +91,9 @@ impl FailureEvidence {
     /// possible cause.
     fn fatal_lines<'a>(&self, problems: &'a [LoggedProblem]) -> Option<FatalLines<'a>> {
         let is_fatal = |problem: &LoggedProblem| matches!(problem.event, StartupEvent::Fatal(_));
-        let at = problems.iter().position(is_fatal)?;
-        let before = problems.get(..at)?;
-        let fatal = problems.get(at)?;
+        let fatal_index = problems.iter().position(is_fatal)?;
+        let earlier_problems = problems.get(..fatal_index)?;
+        let fatal = problems.get(fatal_index)?;
         let text = describe(fatal);
         if text.starts_with("Shutdown broker because ") {
             // A log dir failed earlier, possibly in an earlier phase.
@@ -103,28 +102,30 @@ impl FailureEvidence {
                 let mut dirs = text.split([' ', ',']).filter(|word| word.starts_with('/'));
                 dirs.any(|dir| message.contains(dir))
             };
-            return Some(FatalLines { main: errors(before).find(names_dir).unwrap_or(fatal), earlier: None });
+            let main = serious_errors(earlier_problems).find(names_dir).unwrap_or(fatal);
+            return Some(FatalLines { main, earlier: None });
         }
-        let recent = before.get(self.survived..).unwrap_or_default();
-        if let Some(same) = errors(recent).find(|error| has_same_exception(error, fatal)) {
+        let recent = earlier_problems.get(self.survived_count..).unwrap_or_default();
+        if let Some(same) = serious_errors(recent).find(|error| has_same_exception(error, fatal)) {
             return Some(FatalLines { main: same, earlier: None });
         }
-        let earlier = errors(recent).find(|error| fatal.time.0 - error.time.0 <= SURVIVED_MS);
+        let earlier = serious_errors(recent).find(|error| fatal.time.0 - error.time.0 <= SURVIVED_MS);
         Some(FatalLines { main: fatal, earlier })
     }
 
     fn hang_line<'a>(&self, problems: &'a [LoggedProblem]) -> Option<&'a LoggedProblem> {
-        if self.hangs { problems.get(self.loading_fault?) } else { None }
+        if self.hangs { problems.get(self.loading_fault_index?) } else { None }
     }
 
+    /// Returns the first error of the current phase, if the log ends at `last` soon after the newest one.
     fn last_error_line<'a>(&self, problems: &'a [LoggedProblem], last: LineTime) -> Option<&'a LoggedProblem> {
-        let recent = problems.get(self.survived..)?;
-        errors(recent).last().filter(|error| last.0 - error.time.0 <= SURVIVED_MS)?;
-        errors(recent).next()
+        let recent = problems.get(self.survived_count..)?;
+        let newest = serious_errors(recent).last()?;
+        let has_survived = last.0 - newest.time.0 > SURVIVED_MS;
+        if has_survived { None } else { serious_errors(recent).next() }
     }
 }
 
-/// The lines that explain a fatal error.
 struct FatalLines<'a> {
     /// The fatal line, or the error that it only repeats.
     main: &'a LoggedProblem,
@@ -132,10 +133,9 @@ struct FatalLines<'a> {
     earlier: Option<&'a LoggedProblem>,
 }
 
-/// Adds an exception or a stack frame to a problem.
 pub(super) fn add_exception(problem: &mut LoggedProblem, exception: String) {
     match (&mut problem.cause, &mut problem.event) {
-        (Some(known), _) => add_detail(known, &exception),
+        (Some(cause), _) => add_detail(cause, &exception),
         // The event itself is an exception that was printed outside Kafka's logging.
         (None, StartupEvent::Error(text) | StartupEvent::Fatal(text)) if exception.starts_with("at ") => {
             add_detail(text, &exception);
@@ -145,19 +145,19 @@ pub(super) fn add_exception(problem: &mut LoggedProblem, exception: String) {
 }
 
 /// Adds a stack frame or a cause to an exception. Only the first frame and the innermost cause are kept.
-pub(super) fn add_detail(known: &mut String, detail: &str) {
-    let outer_end = known.find(CAUSED_BY).unwrap_or(known.len());
+pub(super) fn add_detail(exception: &mut String, detail: &str) {
+    let outer_end = exception.find(CAUSED_BY).unwrap_or(exception.len());
     match detail.strip_prefix("at ") {
-        Some(frame) if !known.contains(FRAME) => known.insert_str(outer_end, &format!("{FRAME}{frame})")),
-        None if !known.contains(message_of(detail)) => {
-            known.replace_range(outer_end.., &format!("{CAUSED_BY}{detail}"));
+        Some(frame) if !exception.contains(FRAME) => exception.insert_str(outer_end, &format!("{FRAME}{frame})")),
+        None if !exception.contains(message_of(detail)) => {
+            exception.replace_range(outer_end.., &format!("{CAUSED_BY}{detail}"));
         }
         _ => {}
     }
 }
 
 /// Returns the errors that can end a startup.
-fn errors(problems: &[LoggedProblem]) -> impl Iterator<Item = &LoggedProblem> {
+fn serious_errors(problems: &[LoggedProblem]) -> impl Iterator<Item = &LoggedProblem> {
     problems.iter().filter(|problem| match &problem.event {
         StartupEvent::Error(text) => !HARMLESS.iter().any(|part| text.contains(part)),
         StartupEvent::MetadataNotApplied { .. } => true,
@@ -191,7 +191,7 @@ fn message_of(exception: &str) -> &str {
 fn describe(problem: &LoggedProblem) -> String {
     let text = problem.event.error_text().unwrap_or_default();
     match &problem.cause {
-        Some(cause) if text.starts_with(NOT_REGISTERED) => format!("{}: {cause}", text.trim_end_matches('.')),
+        Some(cause) if text.starts_with(NOT_REGISTERED_PREFIX) => format!("{}: {cause}", text.trim_end_matches('.')),
         Some(cause) => format!("{text}: {cause}"),
         None => text.to_owned(),
     }
@@ -204,32 +204,33 @@ pub(super) struct RegistrationObstacles {
     /// connection, because the broker needs to reach only one controller.
     answer: Option<(LineTime, String)>,
     connection: Option<(LineTime, String)>,
+    /// Whether the next line may be the exception of `connection`.
     expects_exception: bool,
 }
 
 impl RegistrationObstacles {
     /// Notes a line and its event. Returns the cause if the broker gives up with this line.
-    pub(super) fn line(
+    pub(super) fn note_line(
         &mut self,
         time: LineTime,
         line: &LogLine<'_>,
         event: Option<&StartupEvent>,
     ) -> Option<StartupEvent> {
-        let first_sentence = |text: &str| Some((time, capped(text).split(". ").next()?.to_owned()));
-        let is_known = |text: &str| ErrorCauseKind::of(text) == ErrorCauseKind::Registration;
+        let first_sentence = |text: &str| Some((time, capped_text(text).split(". ").next()?.to_owned()));
+        let is_obstacle = |text: &str| ErrorCauseKind::classify(text) == ErrorCauseKind::Registration;
         self.expects_exception = false;
         match event {
             Some(StartupEvent::ProcessStarted) => *self = Self::default(),
             Some(StartupEvent::RegistrationRefused { .. }) => self.answer = first_sentence(line.message),
-            Some(StartupEvent::Error(text)) if text.starts_with(RAFT_CLIENT) && is_known(text) => {
+            Some(StartupEvent::Error(text)) if text.starts_with(RAFT_PREFIX) && is_obstacle(text) => {
                 self.answer = first_sentence(text);
             }
-            Some(StartupEvent::Fatal(text)) if text.starts_with(NOT_REGISTERED) => {
-                let mut both = self.answer.take().into_iter().chain(self.connection.take());
-                let found = both.find(|(at, text)| time.0 - at.0 <= MAX_OBSTACLE_AGE_MS && is_known(text));
+            Some(StartupEvent::Fatal(text)) if text.starts_with(NOT_REGISTERED_PREFIX) => {
+                let mut obstacles = self.answer.take().into_iter().chain(self.connection.take());
+                let found = obstacles.find(|(at, text)| time.0 - at.0 <= MAX_OBSTACLE_AGE_MS && is_obstacle(text));
                 return found.map(|(_, text)| StartupEvent::Cause(text));
             }
-            None if line.level == LogLevel::Warn && line.message.starts_with(RAFT_CLIENT) => {
+            None if line.level == LogLevel::Warn && line.message.starts_with(RAFT_PREFIX) => {
                 self.connection = first_sentence(line.message);
                 self.expects_exception = true;
             }
@@ -239,11 +240,11 @@ impl RegistrationObstacles {
     }
 
     /// Notes a line without a time and a level.
-    pub(super) fn continuation(&mut self, text: &str) {
+    pub(super) fn note_trace_line(&mut self, text: &str) {
         if std::mem::take(&mut self.expects_exception)
-            && let (Some((_, known)), Some(exception)) = (&mut self.connection, cause(text))
+            && let (Some((_, failure)), Some(exception)) = (&mut self.connection, exception_in_line(text))
         {
-            *known = format!("{known}: {exception}");
+            *failure = format!("{failure}: {exception}");
         }
     }
 }

@@ -14,7 +14,8 @@ use std::path::{Path, PathBuf};
 use flate2::read::MultiGzDecoder;
 use rustix::fs::{Mode, OFlags};
 
-/// The size limit of one read of the current file.
+use crate::terms::Timestamp;
+
 const TAIL_CHUNK_BYTES: usize = 1 << 20;
 /// The backlog in bytes above which data is skipped. A startup with tens of thousands of partitions logs less.
 const MAX_BACKLOG: u64 = 256 << 20;
@@ -24,15 +25,9 @@ const KEPT_BACKLOG: u64 = 64 << 20;
 /// The limit on the uncompressed bytes read from all rotated files. They are read to count startups, and a crash loop
 /// logs little.
 const MAX_ROTATED_BYTES: u64 = crate::terms::limits::ROTATED_LOGS.bytes();
-/// The limit on the number of rotated files.
 const MAX_ROTATED_FILES: usize = 48;
-/// The size of one read of a rotated file, in bytes.
 const ROTATED_CHUNK_BYTES: usize = 256 << 10;
 
-/// Opens a log file.
-///
-/// # Errors
-///
 /// Fails with [`io::ErrorKind::NotSeekable`] for a pipe, a socket or a device, which keep no lines. A pipe is not even
 /// opened: that would wait for its writer, and a read would take lines away from its real reader.
 pub(super) fn open_log(path: &Path) -> io::Result<File> {
@@ -51,7 +46,7 @@ pub(crate) struct FileTail {
     file: File,
     position: u64,
     /// The bytes that were skipped because the backlog was too large.
-    pub(crate) skipped: u64,
+    pub(crate) skipped_bytes: u64,
     /// The position after the last skip, until the bytes there are read.
     skipped_to: Option<u64>,
     /// The number of times the file was replaced or truncated. Reading then restarts at its beginning.
@@ -61,21 +56,20 @@ pub(crate) struct FileTail {
 }
 
 impl FileTail {
-    /// Opens the file at `path`, at its beginning.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
         let file = open_log(path)?;
         let path = path.to_owned();
-        Ok(Self { path, file, position: 0, skipped: 0, skipped_to: None, rotations: 0, is_gone: false })
+        Ok(Self { path, file, position: 0, skipped_bytes: 0, skipped_to: None, rotations: 0, is_gone: false })
     }
 
-    pub(crate) fn unread(&self) -> io::Result<u64> {
+    pub(crate) fn unread_bytes(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len().saturating_sub(self.position))
     }
 
     /// Clears `buffer` and reads the next chunk into it. It stays empty if there is no new data.
     pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) -> io::Result<()> {
         buffer.clear();
-        if self.unread()? > MAX_BACKLOG {
+        if self.unread_bytes()? > MAX_BACKLOG {
             self.skip_to_last(KEPT_BACKLOG)?;
         }
         let mut bounded = (&mut self.file).take(TAIL_CHUNK_BYTES as u64);
@@ -92,12 +86,12 @@ impl FileTail {
 
     /// Skips all but the last `bytes` of the backlog, and returns whether it was longer.
     pub(super) fn skip_to_last(&mut self, bytes: u64) -> io::Result<bool> {
-        let excess = self.unread()?.saturating_sub(bytes);
+        let excess = self.unread_bytes()?.saturating_sub(bytes);
         if excess == 0 {
             return Ok(false);
         }
         tracing::debug!(target: "server_log", bytes = excess, "Skipped a backlog in the server log.");
-        self.skipped += excess;
+        self.skipped_bytes += excess;
         self.position += excess;
         self.skipped_to = Some(self.position);
         self.file.seek(SeekFrom::Start(self.position))?;
@@ -109,33 +103,32 @@ impl FileTail {
         utf_16_mark(&self.file)
     }
 
-    /// Returns the file's mtime in Unix ms.
-    pub(crate) fn written_at(&self) -> io::Result<i64> {
+    pub(crate) fn modified_ms(&self) -> io::Result<i64> {
         let meta = self.file.metadata()?;
         Ok(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000)
     }
 
-    /// Reopens the path if the file was replaced or truncated.
     fn reopen_if_rotated(&mut self) -> io::Result<()> {
-        let here = self.file.metadata()?;
+        let open_file = self.file.metadata()?;
         // During a rotation the new file may not exist yet.
-        let there = std::fs::metadata(&self.path);
-        self.is_gone = there.is_err();
-        let Ok(there) = there else {
+        let at_path = std::fs::metadata(&self.path);
+        self.is_gone = at_path.is_err();
+        let Ok(at_path) = at_path else {
             return Ok(());
         };
-        let other = (here.dev(), here.ino()) != (there.dev(), there.ino());
-        if other || here.len() < self.position {
-            *self = Self { skipped: self.skipped, rotations: self.rotations + 1, ..Self::open(&self.path)? };
-            tracing::debug!(target: "server_log", path = %self.path.display(), replaced = other, "The server log was rotated.");
+        let replaced = (open_file.dev(), open_file.ino()) != (at_path.dev(), at_path.ino());
+        if replaced || open_file.len() < self.position {
+            *self =
+                Self { skipped_bytes: self.skipped_bytes, rotations: self.rotations + 1, ..Self::open(&self.path)? };
+            tracing::debug!(target: "server_log", path = %self.path.display(), replaced, "The server log was rotated.");
         }
         Ok(())
     }
 }
 
-/// Puts the byte order mark of a UTF-16 `file` in place of the first character of `bytes`, which were read at `position`.
-/// Without the mark, they would be decoded as UTF-8.
-pub(super) fn restore_utf_16_mark(file: &File, position: u64, bytes: &mut Vec<u8>) {
+/// Puts the byte order mark of a UTF-16 `file` in place of the first character of `bytes`, which were read at
+/// `position`. Without the mark, they would be decoded as UTF-8.
+fn restore_utf_16_mark(file: &File, position: u64, bytes: &mut Vec<u8>) {
     // An odd position is in the middle of a character.
     let replaced = if position.is_multiple_of(2) { 2 } else { 3 };
     if let Some(mark) = utf_16_mark(file)
@@ -151,9 +144,57 @@ fn utf_16_mark(file: &File) -> Option<[u8; 2]> {
     matches!(start, [0xff, 0xfe] | [0xfe, 0xff]).then_some(start)
 }
 
+/// Returns the last `limit` bytes of a log and its rotated files, oldest file first, and the time of the last write.
+pub(super) fn read_log_end(path: &Path, limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
+    let mut files = rotated_files(path);
+    files.push(path.to_owned());
+    read_file_ends(&files, limit)
+}
+
+/// Works like [`read_log_end`] for `files`, of which the oldest is the first.
+pub(super) fn read_file_ends(files: &[PathBuf], limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
+    let mut left = limit;
+    let mut written_at = None;
+    let mut texts = Vec::new();
+    for file in files.iter().rev() {
+        let (text, modified) = match read_file_end(file, left) {
+            Ok(read) => read,
+            Err(error) if written_at.is_none() => return Err(error),
+            Err(_) => break,
+        };
+        left = left.saturating_sub(text.len() as u64);
+        written_at = written_at.or((!text.is_empty()).then_some(modified));
+        texts.push(text);
+        if left == 0 {
+            break;
+        }
+    }
+    texts.reverse();
+    Ok((texts, written_at))
+}
+
+/// Returns at most `limit` bytes from the end of a file, and its mtime. A compressed file must fit whole.
+pub(super) fn read_file_end(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
+    let mut file = open_log(path)?;
+    let meta = file.metadata()?;
+    let mut text = Vec::new();
+    if is_compressed(path) {
+        let plain = MultiGzDecoder::new(file);
+        if plain.take(limit + 1).read_to_end(&mut text)? as u64 > limit {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
+    } else {
+        let position = file.seek(SeekFrom::Start(meta.len().saturating_sub(limit)))?;
+        (&file).take(limit).read_to_end(&mut text)?;
+        restore_utf_16_mark(&file, position, &mut text);
+    }
+    let modified = jiff::Timestamp::try_from(meta.modified()?).map_err(io::Error::other)?;
+    Ok((text, Timestamp(modified.as_millisecond())))
+}
+
 /// Returns the rotated files of the log at `path`, oldest first.
 pub(super) fn rotated_files(path: &Path) -> Vec<PathBuf> {
-    let Some((dir, name)) = path.parent().zip(path.file_name().and_then(|name| name.to_str())) else {
+    let (Some(dir), Some(name)) = (path.parent(), path.file_name().and_then(|name| name.to_str())) else {
         return Vec::new();
     };
     // A file name alone has an empty parent.
@@ -163,11 +204,11 @@ pub(super) fn rotated_files(path: &Path) -> Vec<PathBuf> {
         .flatten()
         .flatten()
         .filter_map(|entry| {
-            let of = entry.file_name();
+            let entry_name = entry.file_name();
             let meta = entry.metadata().ok()?;
-            let is_older = is_rotated_name(of.to_str()?, name) && meta.is_file();
+            let is_rotated = is_rotated_name(entry_name.to_str()?, name) && meta.is_file();
             // The mtime is the time of the last line, and gzip preserves it.
-            is_older.then_some((meta.modified().ok()?, entry.path()))
+            is_rotated.then_some((meta.modified().ok()?, entry.path()))
         })
         .collect();
     files.sort();
@@ -176,9 +217,9 @@ pub(super) fn rotated_files(path: &Path) -> Vec<PathBuf> {
     files.into_iter().map(|(_, path)| path).collect()
 }
 
-/// Returns whether `name` is `of` followed by a number or a date, and optionally `.gz`.
-fn is_rotated_name(name: &str, of: &str) -> bool {
-    let Some(rest) = name.strip_prefix(of) else {
+/// Returns whether `name` is `log_name` followed by a number or a date, and optionally `.gz`.
+fn is_rotated_name(name: &str, log_name: &str) -> bool {
+    let Some(rest) = name.strip_prefix(log_name) else {
         return false;
     };
     let rest = rest.strip_suffix(".gz").unwrap_or(rest);
@@ -196,7 +237,6 @@ pub(super) fn is_compressed(path: &Path) -> bool {
     read.is_ok() && start == [0x1f, 0x8b]
 }
 
-/// Opens a file, decompressing it if necessary.
 fn open_decompressed(path: &Path) -> io::Result<Box<dyn Read + Send>> {
     let file = open_log(path)?;
     Ok(if is_compressed(path) { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
@@ -206,20 +246,20 @@ fn open_decompressed(path: &Path) -> io::Result<Box<dyn Read + Send>> {
 /// the oldest files are skipped.
 ///
 /// A read error ends that file silently, so the startups in the rest of it are not counted.
-pub(super) fn read_all(files: &[PathBuf], mut take: impl FnMut(&[u8])) {
+pub(super) fn read_rotated_files(files: &[PathBuf], mut take: impl FnMut(&[u8])) {
     let mut left = MAX_ROTATED_BYTES;
-    let mut from = files.len();
+    let mut first_read = files.len();
     // Estimate from the sizes on disk, assuming tenfold compression.
-    while let Some(file) = from.checked_sub(1).and_then(|at| files.get(at)) {
+    while let Some(file) = first_read.checked_sub(1).and_then(|at| files.get(at)) {
         let len = std::fs::metadata(file).map_or(0, |meta| meta.len());
-        let plain = if is_compressed(file) { len.saturating_mul(10) } else { len };
-        if plain > left {
+        let uncompressed = if is_compressed(file) { len.saturating_mul(10) } else { len };
+        if uncompressed > left {
             break;
         }
-        left -= plain;
-        from -= 1;
+        left -= uncompressed;
+        first_read -= 1;
     }
-    for file in files.get(from..).unwrap_or_default() {
+    for file in files.get(first_read..).unwrap_or_default() {
         match open_decompressed(file) {
             Ok(reader) => read_chunks(reader, &mut take),
             Err(error) => {
@@ -271,7 +311,7 @@ mod tests {
                 break;
             }
         }
-        assert_eq!((read, tail.skipped), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
+        assert_eq!((read, tail.skipped_bytes), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
     }
 
     #[test]
@@ -360,7 +400,7 @@ mod tests {
         fs::write(&plain, "two\nthr").unwrap();
         let missing = tmp.path().join("server.log.4");
         let mut pieces = Vec::new();
-        read_all(&[packed, torn, missing, plain], |piece| {
+        read_rotated_files(&[packed, torn, missing, plain], |piece| {
             pieces.push(String::from_utf8_lossy(piece).into_owned());
         });
         // A truncated file gives as much as can be decompressed.

@@ -14,7 +14,6 @@ use std::fmt;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 
-/// A quarter of an hour.
 const QUARTER_MS: i64 = 15 * 60 * 1000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -65,12 +64,12 @@ impl LineTime {
     /// day of 1970.
     #[cfg(test)]
     pub fn parse(text: &str) -> Option<Self> {
-        super::layout::time::at_start(text).map(|(time, _)| time)
+        super::layout::time::parse_at_start(text).map(|(time, _)| time)
     }
 
     /// Returns the offset of a log's clock from UTC, in ms. It compares the `last` line with the file's mtime
     /// `written_at`, and rounds to a quarter of an hour.
-    pub(crate) fn zone_of(last: Self, written_at: i64) -> i64 {
+    pub(crate) fn utc_offset_from_mtime(last: Self, written_at: i64) -> i64 {
         (last.0 - written_at + QUARTER_MS / 2).div_euclid(QUARTER_MS) * QUARTER_MS
     }
 }
@@ -85,7 +84,7 @@ impl fmt::Display for LineTime {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogLine<'a> {
-    pub time: &'a str,
+    pub time_text: &'a str,
     pub level: LogLevel,
     /// The message, without the logger's name.
     pub message: &'a str,
@@ -97,7 +96,7 @@ impl<'a> LogLine<'a> {
     /// Splits a line; `None` if it has no time and level, and so belongs to the event before it.
     #[cfg(feature = "testing")]
     pub fn parse(line: &'a str) -> Option<Self> {
-        super::layout::pattern::split(line).map(|(_, parts)| parts)
+        super::layout::pattern::split_line(line).map(|(_, parts)| parts)
     }
 }
 
@@ -124,7 +123,7 @@ mod tests {
             assert_eq!(parsed.message, SAID, "{line}");
             assert_eq!(parsed.logger, "kafka.log.LogManager", "{line}");
             assert_eq!(parsed.level, LogLevel::Info);
-            assert_eq!(LineTime::parse(parsed.time).unwrap().0, 1_796_025_071_146);
+            assert_eq!(LineTime::parse(parsed.time_text).unwrap().0, 1_796_025_071_146);
         }
     }
 
@@ -150,10 +149,10 @@ mod tests {
         let utc = 1_796_025_071_146;
         for (hours, quarters) in [(0, 0), (2, 8), (-5, -20)] {
             let written = utc - hours * 3_600_000 + 2_500;
-            assert_eq!(LineTime::zone_of(last, written), quarters * QUARTER_MS);
+            assert_eq!(LineTime::utc_offset_from_mtime(last, written), quarters * QUARTER_MS);
         }
         // Kathmandu.
-        assert_eq!(LineTime::zone_of(last, utc - 23 * QUARTER_MS - 10), 23 * QUARTER_MS);
+        assert_eq!(LineTime::utc_offset_from_mtime(last, utc - 23 * QUARTER_MS - 10), 23 * QUARTER_MS);
     }
 
     #[test]

@@ -18,8 +18,8 @@ use memchr::{memmem, memrchr};
 use serde::{Deserialize, Serialize};
 
 use super::event::StartupEvent;
-use super::journal::journal_end;
-use super::last_run::log_end;
+use super::files::read_log_end;
+use super::journal::read_journal_end;
 use super::line::LineTime;
 use super::reader::{ServerLogReader, TimedEvent};
 use super::startup::is_checksum_error;
@@ -30,7 +30,7 @@ const RECOVERY_TRUNCATION: &[u8] = b"Corruption found in segment ";
 /// These words are followed by the name of a partition whose earlier records no longer matter.
 const CREATION: &[u8] = b"Created log for partition ";
 /// One of these is in the lines of any startup.
-const STARTUP: [&[u8]; 3] = [b"Log4jController", b"Completed load of ", b"Kafka Server started"];
+const STARTUP_MARKERS: [&[u8]; 3] = [b"Log4jController", b"Completed load of ", b"Kafka Server started"];
 
 /// These words are followed by the offset to which a follower truncates.
 const FOLLOWER_TRUNCATION: &[u8] = b"] Truncating to offset ";
@@ -38,7 +38,7 @@ const FOLLOWER_TRUNCATION: &[u8] = b"] Truncating to offset ";
 /// Why a truncation has deleted more than a torn tail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum LoggedCause {
+pub(crate) enum LoggedLossCause {
     EmptiedSegment,
     CorruptBatch,
     LaterSegments,
@@ -54,7 +54,7 @@ pub(crate) struct LoggedLoss {
     pub(crate) segment: Offset,
     pub(crate) first_offset: Offset,
     pub(crate) time: LineTime,
-    pub(crate) cause: LoggedCause,
+    pub(crate) cause: LoggedLossCause,
     /// Whether this startup or a later one has succeeded.
     pub(crate) has_served_since: bool,
 }
@@ -62,20 +62,21 @@ pub(crate) struct LoggedLoss {
 impl LoggedLoss {
     /// Reads the end of the log at `path` and of its rotated files.
     pub(crate) fn read(path: &Path) -> io::Result<Vec<Self>> {
-        let (mut texts, written_at) = log_end(path, limits::LAST_RUN.bytes())?;
+        let (mut texts, written_at) = read_log_end(path, limits::LAST_RUN.bytes())?;
         // A crash loop, or one startup of a large broker, logs more than that.
         let is_partial = texts.iter().map(|text| text.len() as u64).sum::<u64>() >= limits::LAST_RUN.bytes();
-        if is_partial && STARTUP.iter().any(|words| contains(&texts, words)) {
+        if is_partial && STARTUP_MARKERS.iter().any(|words| contains(&texts, words)) {
             texts.clear();
-            (texts, _) = log_end(path, limits::ROTATED_LOGS.bytes())?;
+            (texts, _) = read_log_end(path, limits::ROTATED_LOGS.bytes())?;
         }
-        Ok(written_at.map_or_else(Vec::new, |at| Self::parse(&texts, Some(at.0))))
+        Ok(written_at.map_or_default(|at| Self::parse(&texts, Some(at.0))))
     }
 
     pub(crate) fn of_journal(unit: &str) -> Vec<Self> {
-        Self::parse(journal_end(unit).as_slice(), None)
+        Self::parse(read_journal_end(unit).as_slice(), None)
     }
 
+    /// Collects the losses in `texts`. When a partition is created again, its earlier losses are dropped.
     fn parse(texts: &[Vec<u8>], written_ms: Option<i64>) -> Vec<Self> {
         if !contains(texts, RECOVERY_TRUNCATION) {
             return Vec::new();
@@ -109,11 +110,11 @@ pub(crate) struct LoggedCreation {
 impl LoggedCreation {
     /// Reads the end of the log at `path` and of its rotated files.
     pub(crate) fn read(path: &Path) -> io::Result<Vec<Self>> {
-        Ok(Self::parse(&log_end(path, limits::LAST_RUN.bytes())?.0))
+        read_log_end(path, limits::LAST_RUN.bytes()).map(|(texts, _)| Self::parse(&texts))
     }
 
     pub(crate) fn of_journal(unit: &str) -> Vec<Self> {
-        Self::parse(journal_end(unit).as_slice())
+        Self::parse(read_journal_end(unit).as_slice())
     }
 
     fn parse(texts: &[Vec<u8>]) -> Vec<Self> {
@@ -146,49 +147,50 @@ fn contains(texts: &[Vec<u8>], words: &[u8]) -> bool {
 struct LossCollector {
     losses: BTreeMap<String, Vec<LoggedLoss>>,
     /// The partition whose invalid bytes the previous event has reported. The exception follows.
-    invalid: Option<String>,
+    corrupt_log: Option<String>,
     /// Why the next truncation of a partition is a loss.
-    announced: HashMap<String, LoggedCause>,
+    loss_causes: HashMap<String, LoggedLossCause>,
     /// The truncations that are a loss only if later segments are deleted.
-    torn: HashMap<String, LoggedLoss>,
+    possible_losses: HashMap<String, LoggedLoss>,
 }
 
 impl LossCollector {
     /// Applies one event. A truncation is a loss if a checksum error or the emptying of a segment came before it, or if
     /// Kafka then deletes later segments that have data. Otherwise it only trims a torn tail.
     fn take(&mut self, TimedEvent { time, event }: TimedEvent) {
-        let invalid = self.invalid.take();
+        let invalid = self.corrupt_log.take();
         match event {
             StartupEvent::ProcessStarted | StartupEvent::LoadingLogs => {
-                self.announced.clear();
-                self.torn.clear();
+                self.loss_causes.clear();
+                self.possible_losses.clear();
             }
-            StartupEvent::InvalidMessages { file, .. } => self.invalid = file.rsplit('/').nth(1).map(str::to_owned),
+            StartupEvent::InvalidMessages { file, .. } => self.corrupt_log = file.rsplit('/').nth(1).map(str::to_owned),
             StartupEvent::Cause(exception) if is_checksum_error(&exception) => {
-                self.announced.extend(invalid.map(|partition| (partition, LoggedCause::CorruptBatch)));
+                self.loss_causes.extend(invalid.map(|partition| (partition, LoggedLossCause::CorruptBatch)));
             }
+            // Kafka announces that it will empty a segment. `Cut` is the truncation itself.
             StartupEvent::EmptyTried { log, .. } => {
-                self.announced.insert(log, LoggedCause::EmptiedSegment);
+                self.loss_causes.insert(log, LoggedLossCause::EmptiedSegment);
             }
             StartupEvent::Cut { log, dir, base_offset, offset } => {
-                let announced = self.announced.remove(&log);
+                let known_cause = self.loss_causes.remove(&log);
                 let loss = LoggedLoss {
                     partition: log.clone(),
                     dir,
                     segment: base_offset,
                     first_offset: offset,
                     time,
-                    cause: announced.unwrap_or(LoggedCause::LaterSegments),
+                    cause: known_cause.unwrap_or(LoggedLossCause::LaterSegments),
                     has_served_since: false,
                 };
-                if announced.is_some() {
+                if known_cause.is_some() {
                     self.losses.entry(log).or_default().push(loss);
                 } else {
-                    self.torn.insert(log, loss);
+                    self.possible_losses.insert(log, loss);
                 }
             }
             StartupEvent::SegmentsDeleted { log, segments, .. } if segments.iter().any(|segment| segment.bytes > 0) => {
-                let loss = self.torn.remove(&log);
+                let loss = self.possible_losses.remove(&log);
                 self.losses.entry(log).or_default().extend(loss);
             }
             StartupEvent::Unfenced | StartupEvent::Started => {
@@ -201,25 +203,23 @@ impl LossCollector {
     }
 }
 
-/// Returns the offsets of the truncations at the end of `logs`, by partition. Without a log, it reads the journal of `unit`.
-pub(crate) fn logged_truncations(logs: &[PathBuf], unit: Option<&str>) -> HashMap<String, Vec<Offset>> {
-    let ends = logs.iter().filter_map(|log| log_end(log, limits::LAST_RUN.bytes()).ok());
+/// Returns the offsets to which followers truncated, by partition. Without `logs`, it reads the journal of `unit`.
+pub(crate) fn logged_follower_truncations(logs: &[PathBuf], unit: Option<&str>) -> HashMap<String, Vec<Offset>> {
+    let ends = logs.iter().filter_map(|log| read_log_end(log, limits::LAST_RUN.bytes()).ok());
     let mut texts: Vec<_> = ends.flat_map(|(texts, _)| texts).collect();
     if texts.is_empty() {
-        texts.extend(unit.and_then(journal_end));
+        texts.extend(unit.and_then(read_journal_end));
     }
     let mut truncations: HashMap<_, Vec<_>> = HashMap::new();
     for text in &texts {
-        for (partition, offset) in
-            memmem::find_iter(text, FOLLOWER_TRUNCATION).filter_map(|at| parse_follower_truncation(text, at))
-        {
+        let positions = memmem::find_iter(text, FOLLOWER_TRUNCATION);
+        for (partition, offset) in positions.filter_map(|at| parse_follower_truncation(text, at)) {
             truncations.entry(partition).or_default().push(offset);
         }
     }
     truncations
 }
 
-/// Parses the line of `text` that has [`FOLLOWER_TRUNCATION`] at the position `at`.
 fn parse_follower_truncation(text: &[u8], at: usize) -> Option<(String, Offset)> {
     let before = text.get(..at)?;
     let line = String::from_utf8_lossy(before.get(memrchr(b'\n', before).unwrap_or(0)..)?);

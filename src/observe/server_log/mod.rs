@@ -20,16 +20,16 @@ mod source;
 mod startup;
 mod symptoms;
 
-pub(crate) use cause_kind::{ErrorCauseKind, Signature, is_about_failed_dir, paths_in};
+pub(crate) use cause_kind::{ErrorCauseKind, ErrorSignature, is_about_failed_dir, paths_in};
 pub(crate) use cleaner::CleanerLog;
 pub(crate) use cluster_id::LoggedClusterId;
-pub(crate) use event::{LOADING_FAULT, RemovedSegment, announces_exit};
+pub(crate) use event::{LOADING_FAULT_PREFIX, RemovedSegment, announces_exit};
 pub(crate) use failed_start::{ContainerExit, FailedStart, last_output_time};
 pub(crate) use failure::{errors_in, is_hang};
 pub(crate) use files::FileTail;
 pub(crate) use last_run::{LastRun, ProcessEnd};
 pub(crate) use line::{LineTime, LogLevel};
-pub(crate) use losses::{LoggedCause, LoggedCreation, LoggedLoss, logged_truncations};
+pub(crate) use losses::{LoggedCreation, LoggedLoss, LoggedLossCause, logged_follower_truncations};
 pub(crate) use source::LogSource;
 pub(crate) use startup::{FinishedPartition, LoggedProblem, RecoveringPartition, StartupPhase, StrayFilter};
 pub(crate) use symptoms::{

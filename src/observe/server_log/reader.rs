@@ -5,26 +5,25 @@
 //! are held back until then.
 
 use super::event::{StartupEvent, inline_cause};
-use super::exception::{COMMIT_FAILED, Excerpt, cause, detail, jvm_failure};
+use super::exception::{COMMIT_FAILED, OutsideErrors, exception_in_line, jvm_failure, trace_detail};
 use super::failure::RegistrationObstacles;
-use super::layout::{FIRST_MESSAGE, RedactedLine, Splitter, pattern};
+use super::layout::{LineSplitter, PROCESS_START_MARKER, RedactedLine, pattern};
 use super::line::{LineTime, LogLine};
 use super::symptoms::Symptoms;
 
 /// The number of lines without a time and a level after which the input is refused. A container's start script prints
 /// a few hundred before the broker logs.
-const MAX_FOREIGN_LINES: u64 = 2000;
+const MAX_UNPARSED_LINES: u64 = 2000;
 /// Parts of messages that are always an event. Without the event, the line was split wrongly.
-const LANDMARKS: [&str; 3] = [FIRST_MESSAGE, "Loading logs from log dirs", "Kafka Server started"];
+const STARTUP_MESSAGES: [&str; 3] = [PROCESS_START_MARKER, "Loading logs from log dirs", "Kafka Server started"];
 /// The characters of a line that an error quotes.
 const QUOTED_CHARS: usize = 160;
 
-/// The name of the metadata log's directory.
 pub(crate) const METADATA_LOG: &str = "__cluster_metadata-0";
 const FETCHED_AGAIN: &str =
     "this node is not the only voter, so it fetches the truncated records again from the quorum leader";
 /// The most events of a metadata log truncation that are held back. It logs about five.
-const MAX_HELD: usize = 32;
+const MAX_DELAYED: usize = 32;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TimedEvent {
@@ -35,7 +34,7 @@ pub struct TimedEvent {
 
 /// Which exception lines belong to the last event.
 #[derive(Debug, Clone, Copy, Default)]
-enum Expected {
+enum ExpectedTrace {
     #[default]
     Nothing,
     /// Its first exception.
@@ -57,29 +56,29 @@ enum LayoutProof {
     Unknown(String),
 }
 
-/// Reads a log of any layout as it grows; holds at most one entry.
+/// Reads a log of any layout as it grows, without keeping its lines.
 #[derive(Debug, Default)]
 pub struct ServerLogReader {
-    splitter: Splitter,
-    events: Events,
+    splitter: LineSplitter,
+    parser: EventParser,
 }
 
-/// Turns entries into events.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
-struct Events {
-    last: Option<LineTime>,
-    expected: Expected,
+struct EventParser {
+    last_time: Option<LineTime>,
+    expected_trace: ExpectedTrace,
     truncation: TruncationFilter,
+    /// The logged reasons why the broker cannot register. One becomes the cause of the event at which it gives up.
     obstacles: RegistrationObstacles,
     layout: LayoutProof,
     /// Whether the layout has `[thread]: ` before each message. Some of Kafka's own messages start like that.
     has_thread_label: bool,
     /// The errors that a start script or the JVM has printed outside Kafka's logging.
-    excerpt: Excerpt,
+    outside_errors: OutsideErrors,
     symptoms: Symptoms,
-    /// Whether a log line has given an event. The errors in `excerpt` are then dropped, because Kafka ran after them.
-    has_reported: bool,
+    /// Whether a log line has given an event. `outside_errors` are then dropped, because Kafka ran after them.
+    has_emitted: bool,
 }
 
 impl ServerLogReader {
@@ -87,54 +86,53 @@ impl ServerLogReader {
         Self::default()
     }
 
-    /// See [`Splitter::written_around`].
+    /// Returns a reader for a log that was last written at Unix time `ms`, which dates lines that have no date.
     pub(super) fn written_around(ms: Option<i64>) -> Self {
-        Self { splitter: Splitter::written_around(ms), events: Events::default() }
+        Self { splitter: LineSplitter::written_around(ms), parser: EventParser::default() }
     }
 
     /// Consumes the next bytes and passes each event in them to the callback.
     pub fn feed(&mut self, bytes: &[u8], emit: impl FnMut(TimedEvent)) {
-        self.feed_entries(bytes, |_| {}, emit);
+        self.feed_with_lines(bytes, |_| {}, emit);
     }
 
-    /// Works like [`Self::feed`], and also passes each line to `see`.
-    pub(super) fn feed_entries(
+    /// Works like [`Self::feed`], and also passes each line to `on_line`.
+    pub(super) fn feed_with_lines(
         &mut self,
         bytes: &[u8],
-        mut see: impl FnMut(RedactedLine<'_>),
+        mut on_line: impl FnMut(RedactedLine<'_>),
         mut emit: impl FnMut(TimedEvent),
     ) {
         self.splitter.feed(bytes, &mut |entry| {
-            see(entry);
-            self.events.entry(entry, &mut emit);
+            on_line(entry);
+            self.parser.take_entry(entry, &mut emit);
         });
     }
 
     /// Ends the log. A last line without a newline is parsed too.
     pub fn finish(&mut self, mut emit: impl FnMut(TimedEvent)) {
-        self.splitter.finish(&mut |entry| self.events.entry(entry, &mut emit));
-        self.events.flush_excerpt(&mut emit);
-        self.events.truncation.flush(&mut emit);
+        self.splitter.finish(&mut |entry| self.parser.take_entry(entry, &mut emit));
+        self.parser.flush_outside_errors(&mut emit);
+        self.parser.truncation.flush(&mut emit);
     }
 
     /// Returns what the lines so far show about a running broker.
     pub(in crate::observe) fn symptoms(&mut self) -> &Symptoms {
-        self.events.symptoms.close_line();
-        &self.events.symptoms
+        self.parser.symptoms.count_pending();
+        &self.parser.symptoms
     }
 
-    pub fn lines(&self) -> u64 {
+    pub fn line_count(&self) -> u64 {
         self.splitter.lines()
     }
 
-    /// Returns the number of lines that were too long or malformed, and only partly parsed.
-    pub fn cut_lines(&self) -> u64 {
-        self.splitter.cut_lines()
+    pub fn partly_parsed_count(&self) -> u64 {
+        self.splitter.partly_parsed_count()
     }
 
     /// Returns the time of the last line that has one.
     pub fn last_time(&self) -> Option<LineTime> {
-        self.events.last
+        self.parser.last_time
     }
 
     /// Returns whether the last line had only a time of day.
@@ -144,83 +142,86 @@ impl ServerLogReader {
 
     /// Returns whether there were lines but none had a time and a level. The input is then another program's log or has
     /// an unknown layout.
-    pub fn is_foreign(&self) -> bool {
-        self.lines() > 0 && self.events.last.is_none()
+    pub fn has_only_unparsed_lines(&self) -> bool {
+        self.line_count() > 0 && self.parser.last_time.is_none()
     }
 
     /// Returns why reading on is useless, however the input continues.
-    pub(crate) fn problem(&self) -> Option<String> {
-        self.splitter.problem().or_else(|| match &self.events.layout {
+    pub(crate) fn input_problem(&self) -> Option<String> {
+        self.splitter.input_problem().or_else(|| match &self.parser.layout {
             LayoutProof::Unknown(line) => Some(format!(
                 "the layout of the log is unknown; krescue needs a time, a level and the message, but found {line:?}"
             )),
-            _ => (self.is_foreign() && self.lines() >= MAX_FOREIGN_LINES)
-                .then(|| format!("none of the first {MAX_FOREIGN_LINES} lines has a timestamp and a log level")),
+            _ => (self.has_only_unparsed_lines() && self.line_count() >= MAX_UNPARSED_LINES)
+                .then(|| format!("none of the first {MAX_UNPARSED_LINES} lines has a timestamp and a log level")),
         })
     }
 
-    /// Forgets the problems of the files that were read so far.
-    pub(super) fn clear_problem(&mut self) {
-        self.splitter.clear_problem();
-        self.events.layout = LayoutProof::Unproven;
+    pub(super) fn clear_input_problem(&mut self) {
+        self.splitter.clear_input_problem();
+        self.parser.layout = LayoutProof::Unproven;
     }
 }
 
-impl Events {
+impl EventParser {
     /// Handles one line. A line with a time and a level may be an event. Other text may be the exception of the
     /// previous event, or the output of a script.
-    fn entry(&mut self, entry: RedactedLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
-        self.symptoms.take(entry);
+    fn take_entry(&mut self, entry: RedactedLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
+        self.symptoms.add_line(entry);
         match entry {
-            RedactedLine::Line(time, line) => self.line(time, line, emit),
+            RedactedLine::Parsed(time, line) => self.take_line(time, line, emit),
             RedactedLine::Text(text) => {
-                let is_undated = self.last.is_none_or(|time| time == LineTime::UNKNOWN);
-                if let Some(line) = is_undated.then(|| pattern::without_time(text)).flatten() {
-                    return self.undated_line(line, emit);
+                let is_undated = self.last_time.is_none_or(|time| time == LineTime::UNKNOWN);
+                if is_undated && let Some(line) = pattern::split_without_time(text) {
+                    return self.take_undated_line(line, emit);
                 }
-                self.check_landmark(text);
-                let Some(time) = self.last else {
-                    return self.excerpt.text(text);
+                self.check_layout(text);
+                let Some(time) = self.last_time else {
+                    return self.outside_errors.add_text(text);
                 };
-                if let Some(event) = self.continuation(text) {
-                    self.has_reported = true;
-                    self.truncation.event(TimedEvent { time, event }, emit);
-                } else if !self.has_reported {
-                    self.excerpt.script_output(text);
+                if let Some(event) = self.event_in_trace(text) {
+                    self.has_emitted = true;
+                    self.truncation.emit_or_delay(TimedEvent { time, event }, emit);
+                } else if !self.has_emitted {
+                    self.outside_errors.add_script_output(text);
                 }
             }
         }
     }
 
-    /// Handles a line with a level and no time. Scripts print such lines too, so only a known message shows that it is Kafka's.
-    fn undated_line(&mut self, line: LogLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
+    /// Handles a line with a level and no time. Scripts print those too, so only a known message counts as Kafka's.
+    fn take_undated_line(&mut self, line: LogLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
         match StartupEvent::parse(&line) {
-            _ if self.last.is_some() => self.line(LineTime::UNKNOWN, line, emit),
-            Some(event @ StartupEvent::Error(_)) => self.excerpt.line(event),
+            // An earlier line without a time was Kafka's, so this one counts as Kafka's too.
+            _ if self.last_time.is_some() => self.take_line(LineTime::UNKNOWN, line, emit),
+            Some(event @ StartupEvent::Error(_)) => self.outside_errors.add_logged_event(event),
             Some(event) => {
+                // Errors before a new process were harmless. Otherwise they belong to this startup, and come first.
                 if event != StartupEvent::ProcessStarted {
-                    self.flush_excerpt(emit);
+                    self.flush_outside_errors(emit);
                 }
-                self.line(LineTime::UNKNOWN, line, emit);
+                self.take_line(LineTime::UNKNOWN, line, emit);
             }
-            None if line.message.contains(COMMIT_FAILED) => self.excerpt.script_output(line.message),
-            None => self.check_landmark(line.message),
+            // A JVM that gets no memory prints this with the word INFO, so it looks like a log line.
+            None if line.message.contains(COMMIT_FAILED) => self.outside_errors.add_script_output(line.message),
+            None => self.check_layout(line.message),
         }
     }
 
     /// Reports the errors that a script or the JVM has printed, unless a log line has given an event.
-    fn flush_excerpt(&mut self, emit: &mut impl FnMut(TimedEvent)) {
-        let events = std::mem::take(&mut self.excerpt).into_events();
-        if self.has_reported {
+    fn flush_outside_errors(&mut self, emit: &mut impl FnMut(TimedEvent)) {
+        let events = std::mem::take(&mut self.outside_errors).into_events();
+        if self.has_emitted {
             return;
         }
         for event in events {
-            let time = *self.last.get_or_insert(LineTime::UNKNOWN);
+            let time = *self.last_time.get_or_insert(LineTime::UNKNOWN);
             emit(TimedEvent { time, event });
         }
     }
 
-    fn line(&mut self, time: LineTime, mut line: LogLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
+    /// Handles a line of Kafka's logging: emits its event, if it has one, and notes which trace may follow.
+    fn take_line(&mut self, time: LineTime, mut line: LogLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
         self.has_thread_label |= line.message.starts_with("[main]: ");
         if self.has_thread_label
             && line.message.starts_with('[')
@@ -229,49 +230,50 @@ impl Events {
             line.message = message;
         }
         let event = StartupEvent::parse(&line);
-        let obstacle = self.obstacles.line(time, &line, event.as_ref());
-        self.expected = match event {
-            None => Expected::Nothing,
-            Some(StartupEvent::Error(_) | StartupEvent::Fatal(_)) => Expected::ExceptionAndCauses,
-            Some(_) => Expected::Exception,
+        let obstacle = self.obstacles.note_line(time, &line, event.as_ref());
+        self.expected_trace = match event {
+            None => ExpectedTrace::Nothing,
+            Some(StartupEvent::Error(_) | StartupEvent::Fatal(_)) => ExpectedTrace::ExceptionAndCauses,
+            Some(_) => ExpectedTrace::Exception,
         };
         match event {
-            None => self.check_landmark(line.message),
+            None => self.check_layout(line.message),
+            // An error needs no known message, so it does not prove that the line was split correctly.
             Some(StartupEvent::Error(_)) => {}
             Some(_) => self.layout = LayoutProof::Proven,
         }
-        self.last = Some(time);
-        self.has_reported |= event.is_some();
-        self.excerpt.survive();
-        self.truncation.message(line.message, emit);
+        self.last_time = Some(time);
+        self.has_emitted |= event.is_some();
+        self.outside_errors.forget_script_errors();
+        self.truncation.release_if_voters_named(line.message, emit);
         if let Some(event) = event {
             for event in std::iter::once(event).chain(inline_cause(line.message).or(obstacle)) {
-                self.truncation.event(TimedEvent { time, event }, emit);
+                self.truncation.emit_or_delay(TimedEvent { time, event }, emit);
             }
         }
     }
 
-    /// Marks the layout as unknown if `text` has one of the `LANDMARKS` but gave no event, and no line has so far.
-    fn check_landmark(&mut self, text: &str) {
-        if matches!(self.layout, LayoutProof::Unproven) && LANDMARKS.iter().any(|landmark| text.contains(landmark)) {
+    /// Takes a `text` that gave no event. If it has one of the `STARTUP_MESSAGES`, an unproven layout becomes unknown.
+    fn check_layout(&mut self, text: &str) {
+        if matches!(self.layout, LayoutProof::Unproven) && STARTUP_MESSAGES.iter().any(|part| text.contains(part)) {
             self.layout = LayoutProof::Unknown(text.chars().take(QUOTED_CHARS).collect());
         }
     }
 
     /// Returns the event in a line without time and level.
-    fn continuation(&mut self, text: &str) -> Option<StartupEvent> {
-        self.obstacles.continuation(text);
+    fn event_in_trace(&mut self, text: &str) -> Option<StartupEvent> {
+        self.obstacles.note_trace_line(text);
         if let Some(failure) = jvm_failure(text) {
-            self.expected = Expected::Causes;
+            self.expected_trace = ExpectedTrace::Causes;
             return Some(StartupEvent::Fatal(failure.to_owned()));
         }
-        let (exception, expected) = match self.expected {
-            Expected::Nothing => return None,
-            Expected::Exception => (cause(text)?, Expected::Nothing),
-            Expected::ExceptionAndCauses => (cause(text)?, Expected::Causes),
-            Expected::Causes => return detail(text).map(StartupEvent::Cause),
+        let (exception, expected) = match self.expected_trace {
+            ExpectedTrace::Nothing => return None,
+            ExpectedTrace::Exception => (exception_in_line(text)?, ExpectedTrace::Nothing),
+            ExpectedTrace::ExceptionAndCauses => (exception_in_line(text)?, ExpectedTrace::Causes),
+            ExpectedTrace::Causes => return trace_detail(text).map(StartupEvent::Cause),
         };
-        self.expected = expected;
+        self.expected_trace = expected;
         Some(StartupEvent::Cause(exception.to_owned()))
     }
 }
@@ -279,16 +281,16 @@ impl Events {
 /// Delays the events of a metadata log truncation until a line shows whether the quorum has another voter.
 #[derive(Debug, Default)]
 struct TruncationFilter {
-    held: Vec<TimedEvent>,
+    delayed: Vec<TimedEvent>,
 }
 
 impl TruncationFilter {
-    /// Passes an event on, or holds it back.
-    fn event(&mut self, timed: TimedEvent, emit: &mut impl FnMut(TimedEvent)) {
-        let continues = matches!(timed.event, StartupEvent::Cause(_)) && !self.held.is_empty();
-        if (continues || timed.event.truncates_metadata_log()) && self.held.len() < MAX_HELD {
-            return self.held.push(timed);
+    fn emit_or_delay(&mut self, timed: TimedEvent, emit: &mut impl FnMut(TimedEvent)) {
+        let is_cause_of_delayed = matches!(timed.event, StartupEvent::Cause(_)) && !self.delayed.is_empty();
+        if (is_cause_of_delayed || timed.event.truncates_metadata_log()) && self.delayed.len() < MAX_DELAYED {
+            return self.delayed.push(timed);
         }
+        // Recovery logs these between the truncation and the voters, so they do not end the delay.
         let is_progress =
             matches!(timed.event, StartupEvent::SegmentBegun { .. } | StartupEvent::SnapshotWritten { .. });
         if !is_progress {
@@ -297,9 +299,8 @@ impl TruncationFilter {
         emit(timed);
     }
 
-    /// Releases the held events if `message` names the voters.
-    fn message(&mut self, message: &str, emit: &mut impl FnMut(TimedEvent)) {
-        if self.held.is_empty() {
+    fn release_if_voters_named(&mut self, message: &str, emit: &mut impl FnMut(TimedEvent)) {
+        if self.delayed.is_empty() {
             return;
         }
         match has_other_voter(message) {
@@ -309,14 +310,14 @@ impl TruncationFilter {
         }
     }
 
-    /// Releases the held events unchanged: without evidence of another voter, the truncation is a loss.
+    /// Releases the delayed events unchanged: without evidence of another voter, the truncation is a loss.
     fn flush(&mut self, emit: &mut impl FnMut(TimedEvent)) {
-        self.held.drain(..).for_each(emit);
+        self.delayed.drain(..).for_each(emit);
     }
 
     /// Reports only the truncation point, with the reason why nothing is lost.
     fn flush_as_harmless(&mut self, emit: &mut impl FnMut(TimedEvent)) {
-        for timed in self.held.drain(..) {
+        for timed in self.delayed.drain(..) {
             if matches!(timed.event, StartupEvent::Cut { .. }) {
                 let time = timed.time;
                 emit(timed);

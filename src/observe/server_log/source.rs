@@ -15,9 +15,8 @@ use super::files::{self, FileTail, open_log};
 use super::line::LineTime;
 use super::reader::ServerLogReader;
 use super::startup::LoggedStartups;
-use crate::observe::container_engine::refresh_output;
+use crate::observe::container_engine::refresh_output_copy;
 
-/// The bytes of one read of the standard input.
 const CHUNK_BYTES: usize = 64 << 10;
 /// The number of chunks that are buffered before the reading thread blocks.
 const MAX_CHUNKS: usize = 64;
@@ -28,26 +27,23 @@ const ABANDONED_MS: i64 = 900_000;
 /// The largest possible difference between a fresh line's time and UTC, in ms, over all time zones.
 const MAX_ZONE_OFFSET_MS: i64 = 15 * 3_600_000;
 
-/// A server log and the position of its reader.
 #[derive(Debug)]
 pub(crate) struct LogSource {
-    from: LogInput,
+    input: LogInput,
     pub(in crate::observe) reader: ServerLogReader,
     /// The rotated files, until they are read.
-    older: Vec<PathBuf>,
-    /// The number of lines in the rotated files.
-    older_lines: u64,
+    rotated: Vec<PathBuf>,
+    rotated_lines: u64,
     buffer: Vec<u8>,
-    reach: Reach,
+    state: ReadState,
 }
 
-/// How far the log has been read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Reach {
+enum ReadState {
     /// The reader has not reached the end of the file yet.
-    Begun,
+    CatchingUp,
     /// The reader is at the end, and the file has not grown since.
-    Whole,
+    AtEnd,
     /// The file has grown since the reader first reached its end.
     Grown,
     Ended,
@@ -56,35 +52,36 @@ enum Reach {
 #[derive(Debug)]
 enum LogInput {
     File(FileTail, FileWait),
-    Input(Receiver<Vec<u8>>),
+    Stream(Receiver<Vec<u8>>),
 }
 
 impl LogSource {
     /// Opens a log that the operator has named. Only such a log may be a pipe, which is read to its end.
-    pub(crate) fn named(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open_file_or_pipe(path: &Path) -> io::Result<Self> {
         if std::fs::metadata(path)?.file_type().is_fifo() {
-            return Ok(Self::reader(File::open(path)?));
+            return Ok(Self::from_stream(File::open(path)?));
         }
-        Self::file(path)
+        Self::open_file(path)
     }
 
     /// Opens the log file at `path` and finds its rotated files, whose startups count too. A gzip file is read to its
     /// end like a stream.
-    pub(crate) fn file(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open_file(path: &Path) -> io::Result<Self> {
         if files::is_compressed(path) {
-            return Ok(Self::reader(open_log(path)?));
+            return Ok(Self::from_stream(open_log(path)?));
         }
-        let from = LogInput::File(FileTail::open(path)?, FileWait::of(path));
-        let older = files::rotated_files(path);
-        tracing::debug!(target: "server_log", path = %path.display(), rotated_files = older.len(), "Opened the server log.");
-        Ok(Self { older, ..Self::of(from) })
+        let input = LogInput::File(FileTail::open(path)?, FileWait::new(path));
+        let rotated = files::rotated_files(path);
+        tracing::debug!(target: "server_log", path = %path.display(), rotated_files = rotated.len(), "Opened the server log.");
+        Ok(Self { rotated, ..Self::new(input) })
     }
 
-    pub(crate) fn input() -> Self {
-        Self::reader(io::stdin())
+    pub(crate) fn standard_input() -> Self {
+        Self::from_stream(io::stdin())
     }
 
-    fn reader(mut input: impl io::Read + Send + 'static) -> Self {
+    /// Reads `input` on a thread of its own, so that the caller can wait for it with a timeout.
+    fn from_stream(mut input: impl io::Read + Send + 'static) -> Self {
         let (sender, receiver) = sync_channel(MAX_CHUNKS);
         // The thread ends with the input or with the process, because a read of a pipe cannot be cancelled.
         std::thread::spawn(move || {
@@ -106,35 +103,35 @@ impl LogSource {
                 }
             }
         });
-        Self::of(LogInput::Input(receiver))
+        Self::new(LogInput::Stream(receiver))
     }
 
-    fn of(from: LogInput) -> Self {
-        let written_at = match &from {
-            LogInput::File(tail, _) => tail.written_at().ok(),
-            LogInput::Input(_) => None,
+    fn new(input: LogInput) -> Self {
+        let written_at = match &input {
+            LogInput::File(tail, _) => tail.modified_ms().ok(),
+            LogInput::Stream(_) => None,
         };
         let reader = ServerLogReader::written_around(written_at);
-        Self { from, reader, older: Vec::new(), older_lines: 0, buffer: Vec::new(), reach: Reach::Begun }
+        Self { input, reader, rotated: Vec::new(), rotated_lines: 0, buffer: Vec::new(), state: ReadState::CatchingUp }
     }
 
     /// Returns whether the current file has given no line yet. Rotated files do not count.
-    pub(crate) fn is_silent(&self) -> bool {
-        self.reader.lines() == self.older_lines
+    pub(crate) fn has_no_lines_yet(&self) -> bool {
+        self.reader.line_count() == self.rotated_lines
     }
 
     /// Returns the ms from the file's last write to `now_ms`; `None` for a stream.
-    pub(crate) fn quiet_ms(&self, now_ms: i64) -> Option<i64> {
-        Some(now_ms - self.file_tail()?.written_at().ok()?)
+    pub(crate) fn ms_since_last_write(&self, now_ms: i64) -> Option<i64> {
+        Some(now_ms - self.file_tail()?.modified_ms().ok()?)
     }
 
     /// Returns the offset of the log's clock from UTC in ms; `None` if it is unknown.
-    pub(crate) fn zone_ms(&self) -> Option<i64> {
+    pub(crate) fn utc_offset_ms(&self) -> Option<i64> {
         let last = self.reader.last_time()?;
-        if self.is_silent() {
+        if self.has_no_lines_yet() {
             return None;
         }
-        Some(LineTime::zone_of(last, self.file_tail()?.written_at().ok()?))
+        Some(LineTime::utc_offset_from_mtime(last, self.file_tail()?.modified_ms().ok()?))
     }
 
     /// Returns whether the log itself shows that it has ended. Use this if no process is known.
@@ -142,101 +139,100 @@ impl LogSource {
     /// That is true of a closed stream, of a file that is not a Kafka log, and of an abandoned file. A file that grew
     /// while it was read never counts as ended: its writer may be invisible because it belongs to another user or a
     /// container.
-    pub(crate) fn is_over(&self, now_ms: i64) -> bool {
-        let LogInput::File(tail, _) = &self.from else {
-            return self.reach == Reach::Ended;
+    pub(crate) fn has_ended(&self, now_ms: i64) -> bool {
+        let LogInput::File(tail, _) = &self.input else {
+            return self.state == ReadState::Ended;
         };
-        if self.reach == Reach::Grown || !tail.unread().is_ok_and(|unread| unread == 0) {
+        if self.state == ReadState::Grown || !tail.unread_bytes().is_ok_and(|unread| unread == 0) {
             return false;
         }
         let is_old = |last: LineTime| !self.reader.is_date_inferred() && (last.0 - now_ms).abs() > MAX_ZONE_OFFSET_MS;
-        self.reader.is_foreign()
+        self.reader.has_only_unparsed_lines()
             || self.reader.last_time().is_some_and(is_old)
-            || self.quiet_ms(now_ms).is_some_and(|quiet| quiet > ABANDONED_MS)
+            || self.ms_since_last_write(now_ms).is_some_and(|quiet| quiet > ABANDONED_MS)
     }
 
     /// Returns the reader of the file, unless the log is a stream.
     pub(crate) fn file_tail(&self) -> Option<&FileTail> {
-        match &self.from {
+        match &self.input {
             LogInput::File(tail, _) => Some(tail),
-            LogInput::Input(_) => None,
+            LogInput::Stream(_) => None,
         }
     }
 
     /// Returns whether the log is a file. Otherwise it is a stream, which signals its own end.
     pub(crate) fn is_file(&self) -> bool {
-        matches!(self.from, LogInput::File(..))
+        matches!(self.input, LogInput::File(..))
     }
 
     /// Reads the available data, waiting at most `timeout` for the first byte. Returns whether there was any. Data
     /// written during the call may be left for the next one, so that a busy log cannot block the caller.
     ///
-    /// # Errors
-    ///
-    /// Fails if the file cannot be read. Fails with [`io::ErrorKind::InvalidData`] as soon as it is certain that the input
-    /// is not the readable log of one broker.
-    pub(crate) fn take(&mut self, startups: &mut LoggedStartups, mut timeout: Duration) -> io::Result<bool> {
+    /// Fails with [`io::ErrorKind::InvalidData`] once it is certain that the input is not one broker's readable log.
+    pub(crate) fn read_events(&mut self, startups: &mut LoggedStartups, mut timeout: Duration) -> io::Result<bool> {
         self.read_rotated(startups);
         if let Some(tail) = self.file_tail() {
-            refresh_output(&tail.path);
+            // The file may be krescue's copy of `docker logs`, which must first get the newest lines.
+            refresh_output_copy(&tail.path);
         }
-        let mut rest = match &self.from {
-            LogInput::File(tail, _) => tail.unread()?.max(1),
-            LogInput::Input(_) => (MAX_CHUNKS * CHUNK_BYTES) as u64,
+        let mut bytes_left = match &self.input {
+            LogInput::File(tail, _) => tail.unread_bytes()?.max(1),
+            LogInput::Stream(_) => (MAX_CHUNKS * CHUNK_BYTES) as u64,
         };
-        let mut took = false;
-        while rest > 0 {
-            let piece = self.read_chunk(startups, timeout)?;
-            if piece == 0 {
+        let mut has_read = false;
+        while bytes_left > 0 {
+            let chunk_bytes = self.read_chunk(startups, timeout)?;
+            if chunk_bytes == 0 {
                 break;
             }
-            took = true;
-            rest = rest.saturating_sub(piece);
+            has_read = true;
+            bytes_left = bytes_left.saturating_sub(chunk_bytes);
             timeout = Duration::ZERO;
         }
-        self.reach = match (self.reach, &self.from) {
-            (Reach::Whole, _) if took => Reach::Grown,
-            (Reach::Begun, LogInput::File(tail, _)) if tail.unread()? == 0 => Reach::Whole,
-            (reach, _) => reach,
+        self.state = match (self.state, &self.input) {
+            (ReadState::AtEnd, _) if has_read => ReadState::Grown,
+            (ReadState::CatchingUp, LogInput::File(tail, _)) if tail.unread_bytes()? == 0 => ReadState::AtEnd,
+            (state, _) => state,
         };
-        match self.reader.problem() {
+        match self.reader.input_problem() {
             Some(problem) => Err(io::Error::new(io::ErrorKind::InvalidData, problem)),
-            None => Ok(took),
+            None => Ok(has_read),
         }
     }
 
     /// Reads the rotated files on the first call.
     fn read_rotated(&mut self, startups: &mut LoggedStartups) {
-        let files = std::mem::take(&mut self.older);
+        let files = std::mem::take(&mut self.rotated);
         let reader = &mut self.reader;
-        files::read_all(&files, |piece| {
+        files::read_rotated_files(&files, |piece| {
             if piece.is_empty() {
-                reader.finish(|event| startups.take(event));
+                reader.finish(|event| startups.add_event(event));
             } else {
-                reader.feed(piece, |event| startups.take(event));
+                reader.feed(piece, |event| startups.add_event(event));
             }
         });
         if !files.is_empty() {
-            self.older_lines = self.reader.lines();
-            self.reader.clear_problem();
+            self.rotated_lines = self.reader.line_count();
+            // An unreadable rotated file must not make the current one fail.
+            self.reader.clear_input_problem();
         }
     }
 
     /// Reads the next chunk and returns its size, or 0 if there is none.
     fn read_chunk(&mut self, startups: &mut LoggedStartups, timeout: Duration) -> io::Result<u64> {
-        match &mut self.from {
+        match &mut self.input {
             LogInput::File(tail, wait) => {
                 tail.read(&mut self.buffer)?;
                 if self.buffer.is_empty() {
                     wait.wait(timeout);
                     return Ok(0);
                 }
-                self.reader.feed(&self.buffer, |event| startups.take(event));
+                self.reader.feed(&self.buffer, |event| startups.add_event(event));
                 Ok(self.buffer.len() as u64)
             }
-            LogInput::Input(receiver) => match receiver.recv_timeout(timeout) {
+            LogInput::Stream(receiver) => match receiver.recv_timeout(timeout) {
                 Ok(piece) => {
-                    self.reader.feed(&piece, |event| startups.take(event));
+                    self.reader.feed(&piece, |event| startups.add_event(event));
                     Ok(piece.len() as u64)
                 }
                 Err(RecvTimeoutError::Timeout) => Ok(0),
@@ -250,8 +246,8 @@ impl LogSource {
 
     /// Ends the log. A last line without a newline is parsed too.
     pub(crate) fn finish(&mut self, startups: &mut LoggedStartups) {
-        self.reach = Reach::Ended;
-        self.reader.finish(|event| startups.take(event));
+        self.state = ReadState::Ended;
+        self.reader.finish(|event| startups.add_event(event));
     }
 }
 
@@ -265,8 +261,7 @@ struct FileWait {
 }
 
 impl FileWait {
-    /// Creates a waiter for `path`. It watches the parent dir, because rotation replaces the file.
-    fn of(path: &Path) -> Self {
+    fn new(path: &Path) -> Self {
         Self { unwatched: Some(path.to_owned()), notifications: None }
     }
 
@@ -283,8 +278,7 @@ impl FileWait {
             self.notifications = watched.ok();
             return;
         }
-        let notifications = self.notifications.as_ref().map(|(_, notifications)| notifications.recv_timeout(timeout));
-        match notifications {
+        match self.notifications.as_ref().map(|(_, receiver)| receiver.recv_timeout(timeout)) {
             Some(Ok(()) | Err(RecvTimeoutError::Timeout)) => {}
             Some(Err(RecvTimeoutError::Disconnected)) => {
                 self.notifications = None;
@@ -295,6 +289,7 @@ impl FileWait {
     }
 }
 
+/// Watches the parent dir of `path`, because rotation replaces the file.
 fn watch(path: &Path) -> notify::Result<(RecommendedWatcher, Receiver<()>)> {
     let name = path.file_name().unwrap_or_default().to_owned();
     let dir = match path.parent() {
@@ -331,8 +326,8 @@ mod tests {
         file.write_all(text.as_bytes()).unwrap();
         let written = StdDuration::from_millis(written_ms.unsigned_abs());
         file.set_modified(SystemTime::UNIX_EPOCH + written).unwrap();
-        let mut log = LogSource::file(path).unwrap();
-        log.take(&mut LoggedStartups::default(), Duration::ZERO).unwrap();
+        let mut log = LogSource::open_file(path).unwrap();
+        log.read_events(&mut LoggedStartups::default(), Duration::ZERO).unwrap();
         (log, file)
     }
 
@@ -344,19 +339,19 @@ mod tests {
         // The broker's time zone is 14 h ahead of UTC.
         let written = logged_at - 14 * 3_600_000;
         let (mut log, mut file) = read(&path, LINE, written);
-        assert!(!log.is_over(written));
-        assert!(!log.is_over(written + ABANDONED_MS));
-        assert!(log.is_over(written + ABANDONED_MS + 1), "the file is abandoned");
+        assert!(!log.has_ended(written));
+        assert!(!log.has_ended(written + ABANDONED_MS));
+        assert!(log.has_ended(written + ABANDONED_MS + 1), "the file is abandoned");
         file.write_all(LINE.as_bytes()).unwrap();
-        log.take(&mut LoggedStartups::default(), Duration::ZERO).unwrap();
-        assert!(!log.is_over(written + ABANDONED_MS + 1));
+        log.read_events(&mut LoggedStartups::default(), Duration::ZERO).unwrap();
+        assert!(!log.has_ended(written + ABANDONED_MS + 1));
         // The file was just copied, but its lines are a day old.
         let (log, _) = read(&path, LINE, logged_at + 24 * 3_600_000);
-        assert!(log.is_over(logged_at + 24 * 3_600_000));
+        assert!(log.has_ended(logged_at + 24 * 3_600_000));
         let (log, _) = read(&path, "Dear diary,\n", written);
-        assert!(log.is_over(written), "no broker's log");
+        assert!(log.has_ended(written), "no broker's log");
         let (log, _) = read(&path, "", written);
-        assert!(!log.is_over(written), "a new broker has not logged yet");
+        assert!(!log.has_ended(written), "a new broker has not logged yet");
     }
 
     const LONG: Duration = Duration::from_mins(10);
@@ -366,7 +361,7 @@ mod tests {
         let tmp = tempfile::tempdir().unwrap();
         let path = tmp.path().join("server.log");
         std::fs::write(&path, "a").unwrap();
-        let mut wait = FileWait::of(&path);
+        let mut wait = FileWait::new(&path);
         wait.wait(Duration::ZERO);
         assert!(wait.notifications.is_none(), "the watch starts with the first wait");
         wait.wait(LONG);
@@ -384,7 +379,7 @@ mod tests {
 
     #[test]
     fn the_wait_times_out_without_inotify() {
-        let mut wait = FileWait::of(Path::new("/nowhere/at/all"));
+        let mut wait = FileWait::new(Path::new("/nowhere/at/all"));
         wait.wait(LONG);
         assert!(wait.notifications.is_none());
         wait.wait(Duration::from_millis(1));

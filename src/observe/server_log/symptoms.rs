@@ -8,11 +8,12 @@ use std::io;
 use std::path::Path;
 
 use super::cause_kind::ErrorCauseKind;
-use super::event::{RAFT_CLIENT, StartupEvent, capped};
-use super::exception::{cause, nested_cause};
-use super::journal::journal_end;
-use super::last_run::{log_end, zone_ms};
-use super::layout::{FIRST_MESSAGE, RedactedLine, Splitter, pattern};
+use super::event::{RAFT_PREFIX, StartupEvent, capped_text};
+use super::exception::{caused_by_in_line, exception_in_line};
+use super::files::read_log_end;
+use super::journal::read_journal_end;
+use super::last_run::utc_offset_ms;
+use super::layout::{LineSplitter, PROCESS_START_MARKER, RedactedLine, pattern};
 use super::line::{LineTime, LogLevel, LogLine};
 use super::startup::LoggedStartups;
 use crate::terms::{IsrExits, Recurrence, Timestamp, TopicPartition, limits};
@@ -22,7 +23,7 @@ const MAX_KEPT: usize = 1000;
 /// Part of the warning about a connection that failed without a timeout.
 const REFUSED: &str = "could not be established";
 /// Parts of messages and stack frames that only a broker with clients or replication logs.
-const SERVING: &[&str] = &[
+const SERVING_MARKERS: &[&str] = &[
     "[ReplicaFetcher ",
     "[ReplicaFetcherThread",
     "[Partition ",
@@ -54,7 +55,6 @@ pub(crate) enum ConnectFailure {
     Authentication,
 }
 
-/// The failed attempts to fetch from one leader.
 #[derive(Debug, Default)]
 pub(crate) struct FailedFetches {
     pub(crate) address: Option<String>,
@@ -94,7 +94,7 @@ pub(crate) struct LoggedError {
 
 /// The line to which the following exceptions belong.
 #[derive(Debug)]
-struct OpenLine {
+struct PendingLine {
     level: LogLevel,
     message: String,
     exception: String,
@@ -113,181 +113,184 @@ pub(crate) struct Symptoms {
     pub(crate) failed_partitions: BTreeMap<TopicPartition, FailedPartition>,
     /// The other errors, with the newest last.
     pub(crate) errors: Vec<LoggedError>,
-    /// Whether a line shows that the broker was up.
+    /// Whether a line shows that the broker was up or lost its quorum. A startup watch reports symptoms in that case.
     pub(crate) is_serving: bool,
+    /// Whether a startup is in progress. Its lines are no symptoms.
     is_starting: bool,
     /// Whether the last change of the Raft state left this node without a leader.
     lacks_raft_leader: bool,
-    /// Whether the caller knows that the broker is up. Lines are then not skipped as part of a startup (`is_starting`),
-    /// even if the log lacks "Kafka Server started".
+    /// Whether the caller knows that the broker is up. A process start then does not set `is_starting`.
     is_known_up: bool,
-    open: Option<OpenLine>,
-    last: Option<LineTime>,
+    pending: Option<PendingLine>,
+    last_time: Option<LineTime>,
 }
 
 impl Symptoms {
     /// Reads the end of the log at `path`. The times are in UTC.
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
-        let (texts, written_at) = log_end(path, limits::RECENT_LOG.bytes())?;
+        let (texts, written_at) = read_log_end(path, limits::RECENT_LOG.bytes())?;
         Ok(Self::parse(&texts, written_at))
     }
 
     /// Reads the end of the journal of `unit`. The times are in UTC.
     pub(crate) fn of_journal(unit: &str) -> Option<Self> {
-        Some(Self::parse(&[journal_end(unit)?], None))
+        Some(Self::parse(&[read_journal_end(unit)?], None))
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Self {
-        let mut splitter = Splitter::written_around(written_at.map(|at| at.0));
+        let mut splitter = LineSplitter::written_around(written_at.map(|at| at.0));
         let mut found = Self { is_known_up: true, ..Self::default() };
         for text in texts {
-            splitter.feed(text, &mut |entry| found.take(entry));
-            splitter.finish(&mut |entry| found.take(entry));
+            splitter.feed(text, &mut |entry| found.add_line(entry));
+            splitter.finish(&mut |entry| found.add_line(entry));
         }
-        found.close_line();
-        let zone = found.last.and_then(|last| zone_ms(last, written_at)).unwrap_or(0);
+        found.count_pending();
+        let zone = found.last_time.and_then(|last| utc_offset_ms(last, written_at)).unwrap_or(0);
         let fetches = found.failed_fetches.values_mut().map(|fetch| &mut fetch.times);
         let writes =
             found.refused_writes.values_mut().map(|write| &mut write.times).chain(found.failed_appends.values_mut());
         let errors = found.errors.iter_mut().map(|error| &mut error.times);
         let failed = found.failed_partitions.values_mut().map(|partition| &mut partition.times);
         for times in found.isr_exits.times_mut().chain(failed).chain(fetches).chain(writes).chain(errors) {
+            // Convert from the broker's local time to UTC.
             times.remove_zone(zone);
         }
         found
     }
 
-    pub(crate) fn error(&self, kind: ErrorCauseKind) -> Option<&LoggedError> {
+    pub(crate) fn newest_error(&self, kind: ErrorCauseKind) -> Option<&LoggedError> {
         self.errors.iter().rfind(|error| error.kind == kind)
     }
 
     /// Returns the time of the last line, by the log's own clock.
-    pub(crate) fn now(&self) -> Timestamp {
-        Timestamp(self.last.unwrap_or(LineTime::UNKNOWN).0)
+    pub(crate) fn last_line_time(&self) -> Timestamp {
+        Timestamp(self.last_time.unwrap_or(LineTime::UNKNOWN).0)
     }
 
-    pub(super) fn take(&mut self, entry: RedactedLine<'_>) {
+    pub(super) fn add_line(&mut self, entry: RedactedLine<'_>) {
         match entry {
-            RedactedLine::Line(time, line) => self.line(Some(time), &line),
+            RedactedLine::Parsed(time, line) => self.take_line(Some(time), &line),
             RedactedLine::Text(_) if self.is_starting => {}
-            RedactedLine::Text(text) => match self.last.is_none().then(|| pattern::without_time(text)).flatten() {
-                Some(line) => self.line(None, &line),
-                None => self.stack_line(text),
+            RedactedLine::Text(text) if self.last_time.is_some() => self.take_trace_line(text),
+            RedactedLine::Text(text) => match pattern::split_without_time(text) {
+                Some(line) => self.take_line(None, &line),
+                None => self.take_trace_line(text),
             },
         }
     }
 
-    /// Handles one log line. A new process or a finished startup resets the symptoms. A warning or an error stays open
-    /// until `close_line`, because its exception follows on later lines.
-    fn line(&mut self, time: Option<LineTime>, line: &LogLine<'_>) {
-        self.close_line();
-        let level = line.level;
+    /// Handles one log line. A new process or a finished startup resets the symptoms. A warning or an error is pending
+    /// until `count_pending`, because its exception follows on later lines.
+    fn take_line(&mut self, time: Option<LineTime>, line: &LogLine<'_>) {
+        self.count_pending();
         let message = line.message;
         let is_known_up = self.is_known_up;
-        if message.contains(FIRST_MESSAGE) {
+        let has_started_with_zookeeper = message.ends_with("] started") && message.contains("[KafkaServer ");
+        if message.contains(PROCESS_START_MARKER) {
             *self = Self { is_starting: !is_known_up, is_known_up, ..Self::default() };
-        } else if message.ends_with("Kafka Server started")
-            || message.ends_with("] started") && message.contains("[KafkaServer ")
-        {
-            // Keep the failed partitions and the coordinators' errors, which can occur before the startup ends and
-            // last.
+        } else if message.ends_with("Kafka Server started") || has_started_with_zookeeper {
+            // Failed partitions and the coordinators' errors can occur during the startup and outlast it.
             let failed_partitions = std::mem::take(&mut self.failed_partitions);
             let mut errors = std::mem::take(&mut self.errors);
             errors.retain(|error| error.kind == ErrorCauseKind::CoordinatorState);
             *self = Self { is_serving: true, is_known_up, failed_partitions, errors, ..Self::default() };
         }
-        self.last = time;
+        self.last_time = time;
         if self.is_starting {
             return;
         }
         self.note_serving(message);
         if message.contains("ISR ") {
-            self.isr_change(message);
+            self.note_isr_change(message);
         }
         if message.contains("]: Starting") {
-            self.fetcher_start(message);
+            self.note_fetcher_start(message);
         }
-        let level = if self.shows_lost_quorum(message) { LogLevel::Error } else { level };
+        let level = if self.shows_lost_quorum(message) { LogLevel::Error } else { line.level };
         if message.ends_with(" marked as failed") {
-            self.failed_partition(message);
+            self.note_failed_partition(message);
         }
         if level >= LogLevel::Warn {
-            self.open = Some(OpenLine { level, message: capped(message).to_owned(), exception: String::new() });
+            self.pending =
+                Some(PendingLine { level, message: capped_text(message).to_owned(), exception: String::new() });
         }
     }
 
     /// Returns whether `message` shows that the quorum has no leader. When this node becomes a leader or a follower
     /// again, the earlier errors of that kind are removed.
     fn shows_lost_quorum(&mut self, message: &str) -> bool {
-        let is_of_raft = message.starts_with(RAFT_CLIENT);
-        if is_of_raft && let Some(state) = after(message, "Completed transition to ") {
+        let is_of_raft = message.starts_with(RAFT_PREFIX);
+        if is_of_raft && let Some(state) = text_after(message, "Completed transition to ") {
             self.lacks_raft_leader = !state.starts_with("Leader") && !state.starts_with("Follower");
             self.errors.retain(|error| self.lacks_raft_leader || error.kind != ErrorCauseKind::LostQuorum);
         }
         // With a leader, a heartbeat can also time out under load.
         let may_show = is_of_raft || self.lacks_raft_leader && message.starts_with("[BrokerLifecycleManager");
-        let is_lost = may_show && ErrorCauseKind::of(message) == ErrorCauseKind::LostQuorum;
+        let is_lost = may_show && ErrorCauseKind::classify(message) == ErrorCauseKind::LostQuorum;
         self.is_serving |= is_lost;
         is_lost
     }
 
     fn note_serving(&mut self, text: &str) {
-        self.is_serving = self.is_serving || SERVING.iter().any(|marker| text.contains(marker));
+        self.is_serving = self.is_serving || SERVING_MARKERS.iter().any(|marker| text.contains(marker));
     }
 
-    fn stack_line(&mut self, text: &str) {
+    /// Gives the pending line the last exception of its stack trace. A trace after a line below WARN is ignored.
+    fn take_trace_line(&mut self, text: &str) {
         self.note_serving(text);
-        if self.open.is_none() && self.last.is_some() {
+        if self.pending.is_none() && self.last_time.is_some() {
             return;
         }
-        if let Some(exception) = cause(text).or_else(|| nested_cause(text)) {
+        if let Some(exception) = exception_in_line(text).or_else(|| caused_by_in_line(text)) {
             // A pasted stack trace has no line before it.
-            let bare = || OpenLine { level: LogLevel::Error, message: String::new(), exception: String::new() };
-            exception.clone_into(&mut self.open.get_or_insert_with(bare).exception);
+            let bare = || PendingLine { level: LogLevel::Error, message: String::new(), exception: String::new() };
+            exception.clone_into(&mut self.pending.get_or_insert_with(bare).exception);
         }
     }
 
-    fn isr_change(&mut self, message: &str) -> Option<()> {
+    fn note_isr_change(&mut self, message: &str) -> Option<()> {
         let partition = partition_after(message, "[Partition ")?;
-        let (before, now) = match after(message, "ing ISR from ") {
-            Some(rest) => (ids(rest), ids(after(rest, " to ")?)),
-            None => (Vec::new(), ids(after(message, "ISR updated to ")?)),
+        let (old_isr, new_isr) = match text_after(message, "ing ISR from ") {
+            Some(rest) => (leading_ids(rest), leading_ids(text_after(rest, " to ")?)),
+            None => (Vec::new(), leading_ids(text_after(message, "ISR updated to ")?)),
         };
-        let at = self.now();
-        self.isr_exits.change(&partition.topic, partition.partition, &before, &now, at);
+        let at = self.last_line_time();
+        self.isr_exits.change(&partition.topic, partition.partition, &old_isr, &new_isr, at);
         Some(())
     }
 
-    /// Files the last warning or error, now that its root cause is known.
-    pub(super) fn close_line(&mut self) {
-        let Some(OpenLine { level, message, exception }) = self.open.take() else {
+    /// Counts the pending warning or error, now that its root cause is known. Each `count_` function that it tries
+    /// returns `Some` if the text is of its kind.
+    pub(super) fn count_pending(&mut self) {
+        let Some(PendingLine { level, message, exception }) = self.pending.take() else {
             return;
         };
         let separator = if message.is_empty() || exception.is_empty() { "" } else { ": " };
         let text = format!("{message}{separator}{exception}");
-        let filed =
-            self.refused_write(&text).or_else(|| self.failed_append(&text)).or_else(|| self.failed_fetch(&text));
-        if filed.is_some() || level == LogLevel::Warn && exception.is_empty() {
+        let was_counted = self.count_refused_write(&text).is_some()
+            || self.count_failed_append(&text).is_some()
+            || self.count_failed_fetch(&text).is_some();
+        if was_counted || (level == LogLevel::Warn && exception.is_empty()) {
             return;
         }
-        let kind = ErrorCauseKind::of(&text);
+        let kind = ErrorCauseKind::classify(&text);
         let exception_class = exception.split(':').next().unwrap_or_default().to_owned();
-        let known = self
+        let same_cause = self
             .errors
             .iter()
             .position(|error| (error.kind, error.level) == (kind, level) && error.exception_class == exception_class);
-        let mut times = known.map_or_default(|at| self.errors.remove(at).times);
-        times.add(self.now());
+        let mut times = same_cause.map_or_default(|at| self.errors.remove(at).times);
+        times.add(self.last_line_time());
         if self.errors.len() < MAX_KEPT {
             self.errors.push(LoggedError { kind, level, text, times, exception_class });
         }
     }
 
-    fn refused_write(&mut self, text: &str) -> Option<()> {
-        let rest = after(text, "satisfy the min.isr requirement of ")?;
-        let min_isr = usize::try_from(*ids(rest).first()?).ok()?;
+    fn count_refused_write(&mut self, text: &str) -> Option<()> {
+        let rest = text_after(text, "satisfy the min.isr requirement of ")?;
+        let min_isr = usize::try_from(*leading_ids(rest).first()?).ok()?;
         let partition = partition_after(rest, "for partition ")?;
-        let at = self.now();
+        let at = self.last_line_time();
         self.is_serving = true;
         if self.refused_writes.len() < MAX_KEPT || self.refused_writes.contains_key(&partition) {
             let refused = self.refused_writes.entry(partition).or_default();
@@ -299,8 +302,8 @@ impl Symptoms {
 
     /// Counts an append that failed on an index entry beyond the log end. Other failed appends are ignored, because a
     /// producer can cause those.
-    fn failed_append(&mut self, text: &str) -> Option<()> {
-        let rest = after(text, "Error processing append operation on partition ")?;
+    fn count_failed_append(&mut self, text: &str) -> Option<()> {
+        let rest = text_after(text, "Error processing append operation on partition ")?;
         let (name, exception) = rest.split_once(": ")?;
         if !exception.contains("InvalidOffsetException: Attempt to append an offset") {
             return None;
@@ -308,7 +311,7 @@ impl Symptoms {
         // Newer releases put the topic's id before the name.
         let (topic, number) = name.rsplit(':').next()?.rsplit_once('-')?;
         let partition = TopicPartition::new(topic, number.parse().ok()?);
-        let at = self.now();
+        let at = self.last_line_time();
         if self.failed_appends.len() < MAX_KEPT || self.failed_appends.contains_key(&partition) {
             self.failed_appends.entry(partition).or_default().add(at);
         }
@@ -317,9 +320,9 @@ impl Symptoms {
 
     /// Records a partition that a fetcher has marked as failed, if an error in the same second names it. A change of
     /// leader also marks a partition as failed for a moment, but without an error.
-    fn failed_partition(&mut self, message: &str) -> Option<()> {
-        let partition = partition_after(after(message, "[ReplicaFetcher ")?, "] Partition ")?;
-        let at = self.now();
+    fn note_failed_partition(&mut self, message: &str) -> Option<()> {
+        let partition = partition_after(text_after(message, "[ReplicaFetcher ")?, "] Partition ")?;
+        let at = self.last_line_time();
         let name = partition.to_string();
         let mut errors = self
             .errors
@@ -336,14 +339,14 @@ impl Symptoms {
     }
 
     /// Forgets the failed fetches from a leader when a new fetcher starts for it. They belong to an earlier outage.
-    fn fetcher_start(&mut self, message: &str) -> Option<()> {
-        let leader = *ids(after(after(message, "[ReplicaFetcherThread-")?, "-")?).first()?;
+    fn note_fetcher_start(&mut self, message: &str) -> Option<()> {
+        let leader = *leading_ids(text_after(text_after(message, "[ReplicaFetcherThread-")?, "-")?).first()?;
         self.failed_fetches.remove(&leader).map(drop)
     }
 
     /// Counts a fetcher's failed connection to its leader. After a long pause the count restarts, as for a new outage.
-    fn failed_fetch(&mut self, text: &str) -> Option<()> {
-        let leader = *ids(after(after(text, "[ReplicaFetcher ")?, "leaderId=")?).first()?;
+    fn count_failed_fetch(&mut self, text: &str) -> Option<()> {
+        let leader = *leading_ids(text_after(text_after(text, "[ReplicaFetcher ")?, "leaderId=")?).first()?;
         let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));
         let failure = if has(&["UnknownHostException"]) {
             Some(ConnectFailure::HostName)
@@ -362,7 +365,7 @@ impl Symptoms {
         } else {
             return None;
         };
-        let at = self.now();
+        let at = self.last_line_time();
         let fetches = self.failed_fetches.entry(leader).or_default();
         // Detect a new outage by the pause before it, because a log at level WARN does not show a fetcher's start. A
         // timeout can explain a long pause, but a refused connection fails at once.
@@ -375,37 +378,36 @@ impl Symptoms {
             fetches.times = Recurrence::default();
         }
         fetches.failure = failure.unwrap_or(fetches.failure);
-        fetches.address = address(text).or(fetches.address.take());
+        fetches.address = leader_address(text).or(fetches.address.take());
         fetches.times.add(at);
         Some(())
     }
 }
 
-fn after<'a>(text: &'a str, part: &str) -> Option<&'a str> {
+fn text_after<'a>(text: &'a str, part: &str) -> Option<&'a str> {
     Some(text.split_once(part)?.1)
 }
 
 /// Parses the broker ids at the start of `text`: `2,1` or `[2, 1]`.
-fn ids(text: &str) -> Vec<i32> {
+fn leading_ids(text: &str) -> Vec<i32> {
     let list = text.split(|character: char| !character.is_ascii_digit() && !"[, ".contains(character)).next();
     list.unwrap_or_default().split(['[', ',', ' ']).filter_map(|id| id.parse().ok()).collect()
 }
 
 fn partition_after(text: &str, part: &str) -> Option<TopicPartition> {
-    let (topic, number) = after(text, part)?.split([' ', ',']).next()?.rsplit_once('-')?;
+    let (topic, number) = text_after(text, part)?.split([' ', ',']).next()?.rsplit_once('-')?;
     Some(TopicPartition::new(topic, number.trim_end_matches('.').parse().ok()?))
 }
 
 /// Returns the leader's address from `HOST:PORT (id: 1 ...)` or `node 1 (HOST/IP:PORT)`.
-fn address(text: &str) -> Option<String> {
+fn leader_address(text: &str) -> Option<String> {
     let word = match text.split_once(" (id: ") {
         Some((before, _)) => before.rsplit(' ').next()?,
-        None => after(after(text, "Connection to node ")?, "(")?.split(')').next()?,
+        None => text_after(text_after(text, "Connection to node ")?, "(")?.split(')').next()?,
     };
     Some(word.trim_start_matches('/').to_owned())
 }
 
-/// A log dir that the broker took offline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DirFailure {
     /// The log dir, as the broker names it.
@@ -422,7 +424,7 @@ pub(crate) fn dir_failures(startups: &LoggedStartups) -> Vec<DirFailure> {
         return Vec::new();
     };
     let mut failures: Vec<DirFailure> = Vec::new();
-    for (number, problem) in startup.troubles.iter().enumerate() {
+    for (index, problem) in startup.problems.iter().enumerate() {
         let dir = match &problem.event {
             StartupEvent::DirOffline { dir } => dir.as_str(),
             StartupEvent::Fatal(text) if let Some(dir) = metadata_dir_of(text) => dir,
@@ -431,13 +433,13 @@ pub(crate) fn dir_failures(startups: &LoggedStartups) -> Vec<DirFailure> {
         if failures.iter().any(|failure| failure.dir == dir) {
             continue;
         }
-        let cause = startup.troubles.iter().take(number).find_map(|before| {
-            let text = match &before.event {
+        let cause = startup.problems.iter().take(index).find_map(|earlier| {
+            let text = match &earlier.event {
                 StartupEvent::Error(text) => text.clone(),
                 StartupEvent::LogFailed { path, .. } => format!("could not load {path}"),
                 _ => return None,
             };
-            text.contains(dir).then(|| match &before.cause {
+            text.contains(dir).then(|| match &earlier.cause {
                 Some(cause) => format!("{text}: {cause}"),
                 None => text,
             })
@@ -487,8 +489,8 @@ mod tests {
     fn failures(log: &str) -> Vec<(String, Option<String>)> {
         let mut reader = ServerLogReader::new();
         let mut startups = LoggedStartups::default();
-        reader.feed(log.as_bytes(), |event| startups.take(event));
-        reader.finish(|event| startups.take(event));
+        reader.feed(log.as_bytes(), |event| startups.add_event(event));
+        reader.finish(|event| startups.add_event(event));
         dir_failures(&startups).into_iter().map(|failure| (failure.dir, failure.cause)).collect()
     }
 

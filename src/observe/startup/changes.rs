@@ -86,7 +86,7 @@ fn phase_text(phase: StartupPhase) -> Option<&'static str> {
 }
 
 fn log_details(report: &StartupReport) {
-    let (partitions_done, partitions) = report.logs();
+    let (partitions_done, partitions) = report.partitions_done_and_total();
     let outcome = report.end.as_ref().map(|end| match end {
         StartupEnd::Up => "up",
         StartupEnd::Died { .. } => "exited with an error",

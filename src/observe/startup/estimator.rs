@@ -27,19 +27,20 @@ use super::log_bytes::as_float;
 /// The fixed cost of a batch, as the number of bytes that take equally long to read.
 pub(super) const BATCH_COST: f64 = 16_384.0;
 /// The extra time that a cold JVM needs for a byte, as a multiple of the time after JIT warm-up.
-const COLD: f64 = 2.2;
-/// The cost after which the extra time of `COLD` has fallen to about a third.
-const WARM_UP: f64 = 600e6;
+const COLD_PENALTY: f64 = 2.2;
+/// The cost after which the extra time of `COLD_PENALTY` has fallen to about a third.
+const WARM_UP_COST: f64 = 600e6;
 /// The window of the displayed rate, in ms.
 const WINDOW_MS: i64 = 10_000;
 /// The shortest interval that gives a rate, in ms.
 const MIN_INTERVAL_MS: i64 = 800;
 /// The assumed fixed time per partition in ms, until small partitions have been timed.
-const LOG_MS: f64 = 10.0;
+const DEFAULT_PARTITION_MS: f64 = 10.0;
 /// A partition with fewer bytes to read measures the fixed time per partition.
 pub(super) const SMALL_PARTITION_BYTES: u64 = 256 << 10;
-/// The number of partition load times that are kept.
 const MAX_LOAD_TIMES: usize = 64;
+/// Samples are kept at least this many ms apart.
+const MIN_SAMPLE_GAP_MS: i64 = 150;
 /// The approximate number of samples that are kept.
 const MAX_SAMPLES: usize = 1024;
 
@@ -67,33 +68,31 @@ pub(super) struct ProgressSample {
     /// Their cost: bytes plus the per-batch overhead.
     pub(super) cost: f64,
     /// The cost done in all log dirs, which drives the JIT warm-up.
-    pub(super) all_cost: f64,
-    /// The number of finished partitions.
-    pub(super) logs: u64,
+    pub(super) all_dirs_cost: f64,
+    pub(super) finished_partitions: u64,
     /// The time that the threads ran or waited for a CPU, in ms; `None` if it is not readable.
     pub(super) cpu_ms: Option<u64>,
     /// The part of `cpu_ms` spent waiting, in ms.
     pub(super) waited_ms: u64,
 }
 
-/// The remaining work of a log dir.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct RemainingWork {
     pub(super) bytes: u64,
     pub(super) cost: f64,
-    pub(super) all_cost: f64,
-    pub(super) logs: u64,
-    /// The cost of the largest partition, which a single thread must recover.
-    pub(super) largest: f64,
+    pub(super) all_dirs_cost: f64,
+    pub(super) partitions: u64,
+    /// The cost of the largest partition, which one thread must recover alone.
+    pub(super) largest_cost: f64,
     pub(super) threads: usize,
 }
 
 /// Estimates the rate and the remaining time of one log dir.
 #[derive(Debug, Default)]
-pub(super) struct Estimator {
+pub(super) struct StartupEstimator {
     samples: VecDeque<ProgressSample>,
     /// The load times of nearly empty partitions, in ms.
-    times: VecDeque<u64>,
+    load_times: VecDeque<u64>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -103,11 +102,11 @@ struct Speed {
     /// The bytes per ms and thread.
     bytes: f64,
     /// How CPU-bound the work was, from 0 to 1.
-    on_processor: f64,
+    cpu_bound: f64,
 }
 
-impl Estimator {
-    /// Adds a sample. Samples that are too close together replace each other.
+impl StartupEstimator {
+    /// Adds a sample, and drops those outside the window: a third of the kept samples' span, at least `WINDOW_MS`.
     pub(super) fn add_sample(&mut self, sample: ProgressSample) {
         // If the clock was set back, shift the older samples so that the intervals stay correct.
         let set_back = self.samples.back().map_or(0, |last| last.at_ms - sample.at_ms);
@@ -117,66 +116,64 @@ impl Estimator {
             }
         }
         let elapsed = self.samples.front().map_or(0, |first| sample.at_ms - first.at_ms);
-        let step = (elapsed / i64::try_from(MAX_SAMPLES).unwrap_or(i64::MAX)).max(150);
-        if let Some(before) = self.samples.iter().rev().nth(1)
-            && sample.at_ms - before.at_ms < step
+        let min_gap_ms = (elapsed / i64::try_from(MAX_SAMPLES).unwrap_or(i64::MAX)).max(MIN_SAMPLE_GAP_MS);
+        if let Some(second_last) = self.samples.iter().rev().nth(1)
+            && sample.at_ms - second_last.at_ms < min_gap_ms
         {
             // The newest sample is provisional until enough time has passed.
             self.samples.pop_back();
         }
         self.samples.push_back(sample);
-        let kept = (elapsed / 3).max(WINDOW_MS);
-        while self.samples.get(1).is_some_and(|second| sample.at_ms - second.at_ms > kept) {
+        let window_ms = (elapsed / 3).max(WINDOW_MS);
+        while self.samples.get(1).is_some_and(|second| sample.at_ms - second.at_ms > window_ms) {
             self.samples.pop_front();
         }
     }
 
-    /// Records the load time of a nearly empty partition.
     pub(super) fn add_load_time(&mut self, ms: u64) {
-        if self.times.len() == MAX_LOAD_TIMES {
-            self.times.pop_front();
+        if self.load_times.len() == MAX_LOAD_TIMES {
+            self.load_times.pop_front();
         }
-        self.times.push_back(ms);
+        self.load_times.push_back(ms);
     }
 
-    /// Returns the recent rate in bytes per second.
-    pub(super) fn rate(&self) -> Option<u64> {
+    pub(super) fn bytes_per_second(&self) -> Option<u64> {
         let last = self.samples.back()?;
-        let first = self.since(last.at_ms - WINDOW_MS)?;
+        let first = self.first_sample_since(last.at_ms - WINDOW_MS)?;
         let ms = u64::try_from(last.at_ms - first.at_ms).ok()?;
         let bytes = last.bytes.saturating_sub(first.bytes);
         (ms > 0 && bytes > 0).then(|| bytes.saturating_mul(1000) / ms)
     }
 
     /// Estimates the time for `left`, or returns `None` until a speed is known.
-    pub(super) fn left(&self, left: &RemainingWork) -> Option<TimeEstimate> {
-        if left.bytes == 0 && left.logs == 0 {
+    pub(super) fn time_left(&self, left: &RemainingWork) -> Option<TimeEstimate> {
+        if left.bytes == 0 && left.partitions == 0 {
             return Some(TimeEstimate { least_ms: 0, likely_ms: 0, most_ms: 0 });
         }
         let first = self.samples.front()?;
         let last = self.samples.back()?;
-        let all = self.speed_for(first, last, left)?;
-        let likely = self.time(left, all, last.all_cost);
-        // The speeds in the four quarters of the window give the bounds.
+        let window_speed = self.usable_speed(first, last, left)?;
+        let likely = self.time_needed(left, window_speed, last.all_dirs_cost);
+        // The speeds in the four quarters of the window give the bounds, which start at 10% around the estimate.
         let quarter = (last.at_ms - first.at_ms) / 4;
         let mut times: Vec<f64> = (0..4)
             .filter_map(|at| {
-                let from = self.since(first.at_ms + at * quarter)?;
-                let to = self.since(first.at_ms + (at + 1) * quarter)?;
-                let speed = self.speed_for(from, to, left)?;
-                Some(self.time(left, speed, last.all_cost))
+                let from = self.first_sample_since(first.at_ms + at * quarter)?;
+                let to = self.first_sample_since(first.at_ms + (at + 1) * quarter)?;
+                let speed = self.usable_speed(from, to, left)?;
+                Some(self.time_needed(left, speed, last.all_dirs_cost))
             })
             .collect();
         times.push(likely);
         let (best, worst) =
             times.iter().fold((likely * 0.9, likely * 1.1), |(best, worst), time| (best.min(*time), worst.max(*time)));
-        // `warm` is the factor by which warm-up shortens the remaining time. The pessimistic bound takes it out again,
-        // because the speed never improves if the JIT compiler gets no CPU time.
-        let warm = ahead(last.all_cost, left.all_cost) / boost(last.all_cost);
+        // Warm-up shortens the remaining time by this factor. The pessimistic bound takes it out again, because the
+        // speed never improves if the JIT compiler gets no CPU time. That bound is at most five times the estimate.
+        let warm_up_gain = remaining_slowdown(last.all_dirs_cost, left.all_dirs_cost) / slowdown(last.all_dirs_cost);
         Some(TimeEstimate {
             least_ms: whole_ms(f64::midpoint(best, likely)),
             likely_ms: whole_ms(likely),
-            most_ms: whole_ms(f64::midpoint(worst, likely).max(likely / warm.max(0.2))),
+            most_ms: whole_ms(f64::midpoint(worst, likely).max(likely / warm_up_gain.max(0.2))),
         })
     }
 
@@ -185,44 +182,44 @@ impl Estimator {
         let first = self.samples.iter().find(|first| first.cpu_ms.is_some());
         let last = self.samples.back().filter(|last| last.cpu_ms.is_some());
         let speed = first.zip(last).and_then(|(first, last)| self.speed(first, last, threads));
-        speed.is_some_and(|speed| speed.bytes.is_finite() && speed.on_processor >= 1.0)
+        speed.is_some_and(|speed| speed.bytes.is_finite() && speed.cpu_bound >= 1.0)
     }
 
-    /// Returns how busy this log dir's `threads` were in the sampled window, and how long they waited for a CPU. `left`
-    /// is the dir's own estimate. Returns `None` until there are two samples.
-    pub(super) fn share(&self, left: TimeEstimate, threads: usize) -> Option<DirCpuUse> {
+    /// Returns how busy this log dir's `threads` were in the window, and how long they waited for a CPU. `left` is the
+    /// dir's own estimate: if it is 0, the work ended with the last new byte. Returns `None` without two samples.
+    pub(super) fn cpu_use(&self, left: TimeEstimate, threads: usize) -> Option<DirCpuUse> {
         let first = self.samples.front()?;
         let last = self.samples.back()?;
-        let until = |sample: &ProgressSample| as_float(sample.at_ms.abs_diff(first.at_ms));
-        let ended = match left.likely_ms {
+        let ms_until = |sample: &ProgressSample| as_float(sample.at_ms.abs_diff(first.at_ms));
+        let work_end = match left.likely_ms {
             0 => self.samples.iter().find(|sample| sample.bytes == last.bytes)?,
             _ => last,
         };
         let waited = as_float(last.waited_ms.saturating_sub(first.waited_ms));
         (last.at_ms > first.at_ms).then(|| DirCpuUse {
             left_ms: left.likely_ms.unsigned_abs(),
-            busy: until(ended) / until(last),
-            waited: waited / until(last) / as_float(threads.max(1) as u64),
+            busy_fraction: ms_until(work_end) / ms_until(last),
+            waiting_fraction: waited / ms_until(last) / as_float(threads.max(1) as u64),
         })
     }
 
-    fn since(&self, at_ms: i64) -> Option<&ProgressSample> {
+    fn first_sample_since(&self, at_ms: i64) -> Option<&ProgressSample> {
         self.samples.iter().find(|sample| sample.at_ms >= at_ms)
     }
 
-    /// Returns the fixed time per partition, in ms.
-    fn log_ms(&self) -> f64 {
-        let mut times: Vec<u64> = self.times.iter().copied().collect();
+    /// Returns the fixed time per partition: the median load time of nearly empty ones.
+    fn partition_ms(&self) -> f64 {
+        let mut times: Vec<u64> = self.load_times.iter().copied().collect();
         times.sort_unstable();
-        times.get(times.len() / 2).map_or(LOG_MS, |ms| as_float(*ms))
+        times.get(times.len() / 2).map_or(DEFAULT_PARTITION_MS, |ms| as_float(*ms))
     }
 
-    /// Returns the speed between two samples, or `None` if only nearly empty partitions were read and large ones
-    /// remain.
-    fn speed_for(&self, first: &ProgressSample, last: &ProgressSample, left: &RemainingWork) -> Option<Speed> {
-        let logs = last.logs.saturating_sub(first.logs);
+    /// Returns the speed between two samples. Returns `None` if only nearly empty partitions were read (under 16 KiB on
+    /// average) and large ones remain, because the former show nothing about the speed of reading.
+    fn usable_speed(&self, first: &ProgressSample, last: &ProgressSample, left: &RemainingWork) -> Option<Speed> {
+        let logs = last.finished_partitions.saturating_sub(first.finished_partitions);
         let were_empty = last.bytes.saturating_sub(first.bytes) < logs * SMALL_PARTITION_BYTES / 16;
-        if were_empty && left.bytes > left.logs * SMALL_PARTITION_BYTES {
+        if were_empty && left.bytes > left.partitions * SMALL_PARTITION_BYTES {
             return None;
         }
         self.speed(first, last, left.threads)
@@ -235,60 +232,59 @@ impl Estimator {
         if elapsed < MIN_INTERVAL_MS {
             return None;
         }
-        let logs = as_float(last.logs.saturating_sub(first.logs)) * self.log_ms();
-        let all = as_float(elapsed.unsigned_abs()) * as_float(threads.max(1) as u64);
-        let busy = (all - logs).max(all * 0.1);
+        let fixed_ms =
+            as_float(last.finished_partitions.saturating_sub(first.finished_partitions)) * self.partition_ms();
+        let thread_ms = as_float(elapsed.unsigned_abs()) * as_float(threads.max(1) as u64);
+        // The fixed time is an estimate and can exceed the interval, so at least a tenth counts as reading.
+        let reading_ms = (thread_ms - fixed_ms).max(thread_ms * 0.1);
         let bytes = last.bytes.saturating_sub(first.bytes);
         let cost = last.cost - first.cost;
         if bytes == 0 || cost <= 0.0 {
             // Only partitions with nothing to read were finished.
-            return (logs > 0.0).then_some(Speed { cost: f64::INFINITY, bytes: f64::INFINITY, on_processor: 1.0 });
+            return (fixed_ms > 0.0).then_some(Speed { cost: f64::INFINITY, bytes: f64::INFINITY, cpu_bound: 1.0 });
         }
-        let share = match (first.cpu_ms, last.cpu_ms) {
-            (Some(first), Some(last)) => as_float(last.saturating_sub(first)) / all,
+        let cpu_share = match (first.cpu_ms, last.cpu_ms) {
+            (Some(first), Some(last)) => as_float(last.saturating_sub(first)) / thread_ms,
             _ => 1.0,
         };
-        let cold = mean_boost(first.all_cost, last.all_cost);
+        let warm_up_factor = mean_slowdown(first.all_dirs_cost, last.all_dirs_cost);
         Some(Speed {
-            cost: cost * cold / busy,
-            bytes: as_float(bytes) / busy,
-            on_processor: ((share - 0.3) / 0.4).clamp(0.0, 1.0),
+            cost: cost * warm_up_factor / reading_ms,
+            bytes: as_float(bytes) / reading_ms,
+            cpu_bound: ((cpu_share - 0.3) / 0.4).clamp(0.0, 1.0),
         })
     }
 
-    /// Returns the ms that `left` takes at `speed`, after the cost `done`. The threads share the work, but cannot
+    /// Returns the ms that `left` takes at `speed`, after the cost `cost_done`. The threads share the work, but cannot
     /// finish before one thread has recovered the largest partition.
-    fn time(&self, left: &RemainingWork, speed: Speed, done: f64) -> f64 {
-        let on_processor = |cost: f64| cost * ahead(done, left.all_cost) / speed.cost;
-        let of_disk = |bytes: f64| bytes / speed.bytes;
-        let mixed = |cost: f64, bytes: f64| {
-            speed.on_processor * on_processor(cost) + (1.0 - speed.on_processor) * of_disk(bytes)
-        };
+    fn time_needed(&self, left: &RemainingWork, speed: Speed, cost_done: f64) -> f64 {
+        let cpu_ms = |cost: f64| cost * remaining_slowdown(cost_done, left.all_dirs_cost) / speed.cost;
+        let disk_ms = |bytes: f64| bytes / speed.bytes;
+        let blended_ms =
+            |cost: f64, bytes: f64| speed.cpu_bound * cpu_ms(cost) + (1.0 - speed.cpu_bound) * disk_ms(bytes);
         let threads = as_float(left.threads.max(1) as u64);
-        let together = mixed(left.cost, as_float(left.bytes)) + as_float(left.logs) * self.log_ms();
-        let share = if left.cost > 0.0 { left.largest / left.cost } else { 0.0 };
-        let alone = mixed(left.largest, as_float(left.bytes) * share);
-        (together / threads).max(alone)
+        let total_ms = blended_ms(left.cost, as_float(left.bytes)) + as_float(left.partitions) * self.partition_ms();
+        let largest_share = if left.cost > 0.0 { left.largest_cost / left.cost } else { 0.0 };
+        let largest_ms = blended_ms(left.largest_cost, as_float(left.bytes) * largest_share);
+        (total_ms / threads).max(largest_ms)
     }
 }
 
 /// Returns how many times slower the next byte is than after warm-up, once `cost` is done.
-fn boost(cost: f64) -> f64 {
-    1.0 + COLD * (-cost / WARM_UP).exp()
+fn slowdown(cost: f64) -> f64 {
+    1.0 + COLD_PENALTY * (-cost / WARM_UP_COST).exp()
 }
 
-/// Returns the mean of [`boost`] from one cost to another.
-fn mean_boost(from: f64, to: f64) -> f64 {
+fn mean_slowdown(from: f64, to: f64) -> f64 {
     if to - from < 1.0 {
-        return boost(from);
+        return slowdown(from);
     }
-    let cold = (-from / WARM_UP).exp() - (-to / WARM_UP).exp();
-    1.0 + COLD * WARM_UP * cold / (to - from)
+    let cold = (-from / WARM_UP_COST).exp() - (-to / WARM_UP_COST).exp();
+    1.0 + COLD_PENALTY * WARM_UP_COST * cold / (to - from)
 }
 
-/// Returns the mean of [`boost`] over the remaining cost.
-fn ahead(done: f64, left: f64) -> f64 {
-    mean_boost(done, done + left)
+fn remaining_slowdown(done: f64, left: f64) -> f64 {
+    mean_slowdown(done, done + left)
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "a time in ms; what does not fit is the largest there is")]
@@ -302,21 +298,21 @@ pub(super) struct DirCpuUse {
     /// The remaining time at the measured rate, in ms.
     pub(super) left_ms: u64,
     /// The fraction of the window in which the dir had work, from 0 to 1.
-    pub(super) busy: f64,
+    pub(super) busy_fraction: f64,
     /// The fraction of the window in which its threads waited for a CPU, from 0 to 1.
-    pub(super) waited: f64,
+    pub(super) waiting_fraction: f64,
 }
 
 /// Returns when the last of `dirs` ends, in ms from now. That is the slowest dir's own estimate, moved toward the time
 /// that all dirs would need with evenly shared CPUs, as far as its threads now wait for a CPU.
-pub(super) fn last_end_ms(dirs: &[DirCpuUse]) -> Option<i64> {
+pub(super) fn time_until_all_done_ms(dirs: &[DirCpuUse]) -> Option<i64> {
     let slowest = dirs.iter().max_by_key(|dir| dir.left_ms)?;
     let alone = as_float(slowest.left_ms);
     let work: f64 = dirs.iter().map(|dir| as_float(dir.left_ms)).sum();
-    let evenly = work / dirs.iter().map(|dir| dir.busy).sum::<f64>().max(1.0);
+    let evenly = work / dirs.iter().map(|dir| dir.busy_fraction).sum::<f64>().max(1.0);
     // Two threads on one CPU each wait half of the time. No thread can gain more than it waits.
-    let gain = (alone - evenly) * (slowest.waited * 2.0).min(MAX_CPU_GAIN);
-    Some(whole_ms(alone - gain.min(alone * slowest.waited)))
+    let gain = (alone - evenly) * (slowest.waiting_fraction * 2.0).min(MAX_CPU_GAIN);
+    Some(whole_ms(alone - gain.min(alone * slowest.waiting_fraction)))
 }
 
 #[cfg(test)]
@@ -326,8 +322,8 @@ mod tests {
     const MB: f64 = 1e6;
 
     /// Simulates one thread that reads `until` MB of large batches, at `warm` MB/s after warm-up.
-    fn fed(warm: f64, until: f64) -> (Estimator, f64) {
-        let mut pace = Estimator::default();
+    fn fed(warm: f64, until: f64) -> (StartupEstimator, f64) {
+        let mut pace = StartupEstimator::default();
         let mut cost = 0.0;
         let mut ms = 0.0;
         while cost < until * MB {
@@ -335,12 +331,12 @@ mod tests {
                 at_ms: whole_ms(ms),
                 bytes: whole_ms(cost).unsigned_abs(),
                 cost,
-                all_cost: cost,
-                logs: 0,
+                all_dirs_cost: cost,
+                finished_partitions: 0,
                 cpu_ms: Some(whole_ms(ms).unsigned_abs()),
                 waited_ms: 0,
             });
-            cost += warm * MB * 0.1 / boost(cost);
+            cost += warm * MB * 0.1 / slowdown(cost);
             ms += 100.0;
         }
         (pace, ms)
@@ -350,9 +346,9 @@ mod tests {
         RemainingWork {
             bytes: whole_ms(bytes).unsigned_abs(),
             cost: bytes,
-            all_cost: bytes,
-            logs: 1,
-            largest: 0.0,
+            all_dirs_cost: bytes,
+            partitions: 1,
+            largest_cost: 0.0,
             threads: 1,
         }
     }
@@ -362,61 +358,61 @@ mod tests {
         // The model's time for all 10 GB.
         let (_, total_ms) = fed(500.0, 10_000.0);
         let (pace, ms) = fed(500.0, 400.0);
-        let span = pace.left(&left(9_600.0 * MB)).unwrap();
+        let span = pace.time_left(&left(9_600.0 * MB)).unwrap();
         let truth = whole_ms(total_ms - ms);
         let off = (span.likely_ms - truth).abs() * 100 / truth;
         assert!(off < 5, "{span:?}, truth {truth}");
         assert!(span.least_ms <= span.likely_ms && span.likely_ms <= span.most_ms);
         // A plain rate would predict more than twice that.
-        let plain = 9_600_000 / i64::try_from(pace.rate().unwrap() / 1_000_000).unwrap();
+        let plain = 9_600_000 / i64::try_from(pace.bytes_per_second().unwrap() / 1_000_000).unwrap();
         assert!(plain > truth * 2, "{plain} {truth}");
     }
 
     #[test]
     fn empty_partitions_take_time_too() {
-        let mut pace = Estimator::default();
+        let mut pace = StartupEstimator::default();
         for step in 0_u32..20 {
             pace.add_sample(ProgressSample {
                 at_ms: i64::from(step) * 200,
                 bytes: u64::from(step),
                 cost: f64::from(step),
-                all_cost: f64::from(step),
-                logs: u64::from(step) * 20,
+                all_dirs_cost: f64::from(step),
+                finished_partitions: u64::from(step) * 20,
                 cpu_ms: None,
                 waited_ms: 0,
             });
             pace.add_load_time(10);
         }
-        let span = pace.left(&RemainingWork { logs: 1000, ..left(10.0) }).unwrap();
+        let span = pace.time_left(&RemainingWork { partitions: 1000, ..left(10.0) }).unwrap();
         assert!((9_000..=12_000).contains(&span.likely_ms), "{span:?}");
-        assert_eq!(pace.left(&left(1000.0 * MB)), None, "empty partitions do not predict a large one");
+        assert_eq!(pace.time_left(&left(1000.0 * MB)), None, "empty partitions do not predict a large one");
     }
 
     #[test]
     fn the_largest_log_is_a_floor_for_any_number_of_threads() {
         let (pace, _) = fed(1000.0, 8_000.0);
-        let many = RemainingWork { threads: 8, largest: 4_000.0 * MB, ..left(4_000.0 * MB) };
+        let many = RemainingWork { threads: 8, largest_cost: 4_000.0 * MB, ..left(4_000.0 * MB) };
         let one = RemainingWork { threads: 8, ..left(4_000.0 * MB) };
-        let of = |left: &RemainingWork| pace.left(left).unwrap().likely_ms;
+        let of = |left: &RemainingWork| pace.time_left(left).unwrap().likely_ms;
         assert!(of(&many) > of(&one) * 6);
     }
 
     #[test]
     fn no_work_takes_no_time_and_no_samples_give_no_estimate() {
-        let none = RemainingWork { logs: 0, ..left(0.0) };
-        assert_eq!(Estimator::default().left(&none).map(|span| span.most_ms), Some(0));
-        assert_eq!(Estimator::default().left(&left(1.0)), None);
+        let none = RemainingWork { partitions: 0, ..left(0.0) };
+        assert_eq!(StartupEstimator::default().time_left(&none).map(|span| span.most_ms), Some(0));
+        assert_eq!(StartupEstimator::default().time_left(&left(1.0)), None);
     }
 
     #[test]
     fn a_clock_that_is_set_back_leaves_the_time_left_as_it_was() {
         let (mut pace, _) = fed(500.0, 4_000.0);
         let rest = left(6_000.0 * MB);
-        let before = pace.left(&rest).unwrap().likely_ms;
+        let before = pace.time_left(&rest).unwrap().likely_ms;
         let mut last = *pace.samples.back().unwrap();
         last.at_ms -= 3_600_000;
         pace.add_sample(last);
-        assert_eq!(pace.left(&rest).unwrap().likely_ms, before);
+        assert_eq!(pace.time_left(&rest).unwrap().likely_ms, before);
     }
 
     #[test]
@@ -430,8 +426,12 @@ mod tests {
         assert!(!pace.is_cpu_bound(1));
     }
 
-    fn end(other: (u64, f64), waited: f64) -> Option<i64> {
-        last_end_ms(&[(12_000, 1.0), other].map(|(left_ms, busy)| DirCpuUse { left_ms, busy, waited }))
+    fn end(other: (u64, f64), waiting_fraction: f64) -> Option<i64> {
+        time_until_all_done_ms(&[(12_000, 1.0), other].map(|(left_ms, busy_fraction)| DirCpuUse {
+            left_ms,
+            busy_fraction,
+            waiting_fraction,
+        }))
     }
 
     #[test]

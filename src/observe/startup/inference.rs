@@ -16,22 +16,22 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use super::log_bytes::{LogBytes, SegmentToRecover};
-use super::open_files::{OpenFileTracker, listening};
+use super::log_bytes::{PartitionToRecover, SegmentToRecover};
+use super::open_files::{OpenFileTracker, listening_inodes};
 use super::threads::ProcessIdentity;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::observe::server_log::{LineTime, LoggedStartups, StartupEvent, TimedEvent};
 use crate::terms::{Offset, Timestamp};
 
-/// The number of polls between two checks of the files. One more is added per `PARTITIONS_PER_POLL` partitions, because the
-/// cost of a check grows with them.
+/// The number of polls between two checks of the files. One more is added per `PARTITIONS_PER_POLL` partitions, because
+/// the cost of a check grows with them.
 const POLLS_PER_CHECK: usize = 2;
 const PARTITIONS_PER_POLL: usize = 1000;
 
 /// The preallocated size of an index (`segment.index.bytes`).
 const PREALLOCATED_INDEX_BYTES: u64 = 10 << 20;
 /// A dir that changed this recently may change again without a new mtime.
-const SETTLED_MS: i64 = 2000;
+const RECENT_CHANGE_MS: i64 = 2000;
 
 /// Infers the progress of one startup from its threads, files and sockets.
 #[derive(Debug)]
@@ -39,19 +39,17 @@ pub(crate) struct InferredStartup {
     process: ProcessIdentity,
     began_ms: i64,
     partitions: InferredPartitions,
-    open: OpenFileTracker,
+    open_files: OpenFileTracker,
     ports: Vec<u16>,
     /// The inodes of other processes' sockets on `ports`: those that were listening before the broker began to load.
-    others: Vec<u64>,
+    foreign_sockets: Vec<u64>,
     /// The reason why the server log is unavailable, as a clause.
-    pub(super) no_log: String,
+    pub(super) no_log_reason: String,
     phase: InferredPhase,
-    /// The number of polls since the files were last checked.
-    polls: usize,
+    polls_since_check: usize,
     /// Whether segments were open at the last poll although no recovery thread was seen.
-    was_opened: bool,
-    /// The time of the last inferred event.
-    pub(super) at: Option<Timestamp>,
+    saw_open_segments: bool,
+    pub(super) last_event_at: Option<Timestamp>,
     /// The time at which loading was first seen.
     loading_since: Timestamp,
 }
@@ -67,20 +65,20 @@ enum InferredPhase {
 
 impl InferredStartup {
     /// `dirs` are in the order of the broker's settings. The broker will listen for clients on `ports`.
-    pub(crate) fn new(process: ProcessIdentity, dirs: Vec<LoadedDir>, ports: Vec<u16>, no_log: String) -> Self {
+    pub(crate) fn new(process: ProcessIdentity, dirs: Vec<DirToLoad>, ports: Vec<u16>, no_log_reason: String) -> Self {
         let began_ms = process.began_ms(Path::new("/proc")).unwrap_or(0);
         Self {
             process,
             began_ms,
             partitions: InferredPartitions::new(dirs, began_ms / 1000),
-            open: OpenFileTracker::default(),
+            open_files: OpenFileTracker::default(),
             ports,
-            others: Vec::new(),
-            no_log,
+            foreign_sockets: Vec::new(),
+            no_log_reason,
             phase: InferredPhase::Unseen,
-            polls: 0,
-            was_opened: false,
-            at: None,
+            polls_since_check: 0,
+            saw_open_segments: false,
+            last_event_at: None,
             loading_since: Timestamp(began_ms),
         }
     }
@@ -89,7 +87,7 @@ impl InferredStartup {
     pub(super) fn poll(&mut self, startups: &mut LoggedStartups, threads: usize, now: Timestamp) {
         let mut events = Vec::new();
         if self.phase == InferredPhase::Unseen {
-            startups.take(TimedEvent { time: LineTime(self.began_ms), event: StartupEvent::ProcessStarted });
+            startups.add_event(TimedEvent { time: LineTime(self.began_ms), event: StartupEvent::ProcessStarted });
             self.phase = InferredPhase::Starting;
         }
         match self.phase {
@@ -98,56 +96,57 @@ impl InferredStartup {
             InferredPhase::Loading if threads == 0 => self.end_load(now, &mut events),
             InferredPhase::Loading => self.poll_partitions(threads, now, &mut events),
             InferredPhase::Loaded => {
-                let sees_sockets = self.opened().is_some();
-                if self.is_open(sees_sockets) {
+                let sees_sockets = self.poll_open_segments().is_some();
+                if self.has_open_port(sees_sockets) {
                     self.phase = InferredPhase::Up;
                     events.push(StartupEvent::Started);
                 }
             }
         }
         if !events.is_empty() {
-            self.at = Some(now);
+            self.last_event_at = Some(now);
         }
         let time = LineTime(now.0);
         for event in events {
-            startups.take(TimedEvent { time, event });
+            startups.add_event(TimedEvent { time, event });
         }
     }
 
     /// Checks whether loading has begun, which recovery threads show. If segments or a client port are open without
     /// such threads, loading has already ended.
     fn poll_for_loading(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
-        self.polls += 1;
+        self.polls_since_check += 1;
         if threads > 0 {
             self.phase = InferredPhase::Loading;
             self.loading_since = now;
-            self.partitions.begin(events);
-            self.polls = POLLS_PER_CHECK;
+            self.partitions.announce_dirs(events);
+            self.polls_since_check = POLLS_PER_CHECK;
             return self.poll_partitions(threads, now, events);
         }
-        let opened = self.opened();
+        let opened = self.poll_open_segments();
         let sees_sockets = opened.is_some();
-        let opened = opened.is_some_and(|opened| self.partitions.has_one_of(&opened));
-        if opened && !self.was_opened {
+        let has_open_segments = opened.is_some_and(|opened| self.partitions.owns_any(&opened));
+        if has_open_segments && !self.saw_open_segments {
             // A thread may have started since the threads were counted. Check once more, and report the open segments
             // again then.
-            self.was_opened = true;
-            self.open = OpenFileTracker::default();
-        } else if opened || self.is_open(sees_sockets) {
-            self.partitions.begin(events);
+            self.saw_open_segments = true;
+            self.open_files = OpenFileTracker::default();
+        } else if has_open_segments || self.has_open_port(sees_sockets) {
+            self.partitions.announce_dirs(events);
             self.end_load(now, events);
         } else {
-            self.others = listening(Path::new("/proc"), self.process.pid, &self.ports);
+            // Loading has not begun, so whatever listens on the ports now is another process.
+            self.foreign_sockets = listening_inodes(Path::new("/proc"), self.process.pid, &self.ports);
         }
     }
 
     fn poll_partitions(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
-        self.polls += 1;
-        if self.polls <= POLLS_PER_CHECK + self.partitions.left() / PARTITIONS_PER_POLL {
+        self.polls_since_check += 1;
+        if self.polls_since_check <= POLLS_PER_CHECK + self.partitions.unfinished_count() / PARTITIONS_PER_POLL {
             return;
         }
-        self.polls = 0;
-        let opened = self.opened();
+        self.polls_since_check = 0;
+        let opened = self.poll_open_segments();
         self.partitions.poll(opened.as_deref(), threads, now, events);
     }
 
@@ -158,30 +157,29 @@ impl InferredStartup {
     }
 
     /// Returns the segments opened since the last poll; `None` if the descriptors are not readable.
-    fn opened(&mut self) -> Option<Vec<PathBuf>> {
-        self.open.poll(Path::new("/proc"), self.process.pid).ok()
+    fn poll_open_segments(&mut self) -> Option<Vec<PathBuf>> {
+        self.open_files.poll(Path::new("/proc"), self.process.pid).ok()
     }
 
     /// Returns whether a client port is open, by the descriptors of the last poll. Opening it is the last step of a
     /// startup.
-    fn is_open(&self, sees_sockets: bool) -> bool {
-        let sockets = listening(Path::new("/proc"), self.process.pid, &self.ports);
+    fn has_open_port(&self, sees_sockets: bool) -> bool {
+        let sockets = listening_inodes(Path::new("/proc"), self.process.pid, &self.ports);
         if sees_sockets {
-            return sockets.iter().any(|inode| self.open.has_socket(*inode));
+            return sockets.iter().any(|inode| self.open_files.has_socket(*inode));
         }
-        sockets.iter().any(|inode| !self.others.contains(inode))
+        sockets.iter().any(|inode| !self.foreign_sockets.contains(inode))
     }
 }
 
-/// A log dir that Kafka loads at startup.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct LoadedDir {
+pub(crate) struct DirToLoad {
     /// Its path, as the broker names it.
     pub path: String,
     /// The path by which krescue can open it.
-    pub here: PathBuf,
+    pub local_path: PathBuf,
     pub is_clean: bool,
-    pub logs: Vec<LogBytes>,
+    pub logs: Vec<PartitionToRecover>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -194,26 +192,26 @@ enum InferredState {
 
 #[derive(Debug)]
 struct InferredPartition {
+    /// Its log dir, as an index into `InferredPartitions::dirs`.
     dir: usize,
-    here: PathBuf,
-    log: LogBytes,
+    local_path: PathBuf,
+    log: PartitionToRecover,
     state: InferredState,
-    opened: bool,
+    is_opened: bool,
     segments_done: usize,
     /// The dir's mtime when it was last listed.
-    changed: Option<(i64, i64)>,
+    listed_mtime: Option<(i64, i64)>,
 }
 
 #[derive(Debug)]
 struct InferredDir {
     /// The log dir. Its partitions were moved from here to `InferredPartitions::logs`.
-    loaded: LoadedDir,
+    loaded: DirToLoad,
     /// The number of its finished partitions, and of all.
     done: u64,
     total: u64,
 }
 
-/// The inferred state of all partitions in a startup.
 #[derive(Debug)]
 struct InferredPartitions {
     dirs: Vec<InferredDir>,
@@ -221,11 +219,11 @@ struct InferredPartitions {
     by_name: HashMap<String, Vec<usize>>,
     /// The start time of the process in Unix seconds. Older files are from an earlier run.
     began_s: i64,
-    begun: usize,
+    begun_count: usize,
 }
 
 impl InferredPartitions {
-    fn new(loaded_dirs: Vec<LoadedDir>, began_s: i64) -> Self {
+    fn new(loaded_dirs: Vec<DirToLoad>, began_s: i64) -> Self {
         let mut dirs = Vec::new();
         let mut logs = Vec::new();
         let mut by_name: HashMap<String, Vec<usize>> = HashMap::new();
@@ -235,26 +233,25 @@ impl InferredPartitions {
                 by_name.entry(log.name.clone()).or_default().push(logs.len());
                 logs.push(InferredPartition {
                     dir: dirs.len(),
-                    here: loaded.here.join(&log.name),
+                    local_path: loaded.local_path.join(&log.name),
                     log,
                     state: InferredState::Waiting,
-                    opened: false,
+                    is_opened: false,
                     segments_done: 0,
-                    changed: None,
+                    listed_mtime: None,
                 });
             }
             dirs.push(InferredDir { loaded, done: 0, total });
         }
-        Self { dirs, logs, by_name, began_s, begun: 0 }
+        Self { dirs, logs, by_name, began_s, begun_count: 0 }
     }
 
-    fn left(&self) -> usize {
+    fn unfinished_count(&self) -> usize {
         let left: u64 = self.dirs.iter().map(|dir| dir.total - dir.done).sum();
         usize::try_from(left).unwrap_or(usize::MAX)
     }
 
-    /// Emits the events that announce the log dirs.
-    fn begin(&self, events: &mut Vec<StartupEvent>) {
+    fn announce_dirs(&self, events: &mut Vec<StartupEvent>) {
         events.push(StartupEvent::LoadingLogs);
         for InferredDir { loaded, total, .. } in &self.dirs {
             let dir = loaded.path.clone();
@@ -266,30 +263,30 @@ impl InferredPartitions {
         }
     }
 
-    /// Returns whether one of the `opened` segments belongs to a known partition.
-    fn has_one_of(&self, opened: &[PathBuf]) -> bool {
-        opened.iter().any(|segment| self.log_of(segment).is_some())
+    fn owns_any(&self, opened: &[PathBuf]) -> bool {
+        opened.iter().any(|segment| self.partition_index(segment).is_some())
     }
 
     /// Returns the partition of a segment, given the path that the process sees.
-    fn log_of(&self, segment: &Path) -> Option<usize> {
+    fn partition_index(&self, segment: &Path) -> Option<usize> {
         let dir = segment.parent()?;
         let found = self.by_name.get(dir.file_name()?.to_str()?)?;
         let log_dir = dir.parent()?;
-        let is_its = |at: &&usize| {
+        let is_in_log_dir = |at: &&usize| {
             let dir = self.logs.get(**at).and_then(|log| self.dirs.get(log.dir));
-            dir.is_some_and(|dir| Path::new(&dir.loaded.path) == log_dir || dir.loaded.here == log_dir)
+            dir.is_some_and(|dir| Path::new(&dir.loaded.path) == log_dir || dir.loaded.local_path == log_dir)
         };
-        let only = (found.len() == 1).then(|| found.first()).flatten();
-        found.iter().find(is_its).or(only).copied()
+        // A name that only one log dir has needs no matching path.
+        let only = if found.len() == 1 { found.first() } else { None };
+        found.iter().find(is_in_log_dir).or(only).copied()
     }
 
     /// Emits the events since the last poll. `opened` lists the segments opened since then, or is `None` if the
     /// descriptors are not readable.
     fn poll(&mut self, opened: Option<&[PathBuf]>, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
         for segment in opened.unwrap_or_default() {
-            if let Some(log) = self.log_of(segment).and_then(|at| self.logs.get_mut(at)) {
-                log.opened = true;
+            if let Some(log) = self.partition_index(segment).and_then(|at| self.logs.get_mut(at)) {
+                log.is_opened = true;
             }
         }
         let mut begun = Vec::new();
@@ -297,28 +294,27 @@ impl InferredPartitions {
             let Some(log) = self.logs.get_mut(at).filter(|log| log.state != InferredState::Done) else {
                 continue;
             };
-            let before = log.segments_done;
+            let done_before = log.segments_done;
             log.poll(self.began_s, now);
             if log.state != InferredState::Waiting {
-                log.emit_segments(before, events);
+                log.emit_segments(done_before, events);
                 self.finish_if_read(at, events);
-            } else if log.opened || log.segments_done > 0 || (opened.is_none() && log.is_scanned()) {
+            } else if log.is_opened || log.segments_done > 0 || (opened.is_none() && log.is_being_read()) {
                 begun.push(at);
             }
         }
         // Finished partitions come first, so that their threads are free for the new ones.
         for at in begun {
-            self.begin_log(at, events);
+            self.begin_partition(at, events);
             self.finish_if_read(at, events);
         }
-        self.free_threads(threads, events);
+        self.finish_oldest_beyond_threads(threads, events);
     }
 
-    /// Emits the start and the progress of a partition.
-    fn begin_log(&mut self, at: usize, events: &mut Vec<StartupEvent>) {
+    fn begin_partition(&mut self, at: usize, events: &mut Vec<StartupEvent>) {
         let Some(log) = self.logs.get_mut(at) else { return };
-        self.begun += 1;
-        log.state = InferredState::InProgress(self.begun);
+        self.begun_count += 1;
+        log.state = InferredState::InProgress(self.begun_count);
         if let (Some(first), Some(dir)) = (log.log.segments.first(), self.dirs.get(log.dir)) {
             events.push(StartupEvent::SegmentBegun {
                 log: log.log.name.clone(),
@@ -347,15 +343,15 @@ impl InferredPartitions {
 
     /// Finishes the oldest partitions if more are in progress than there are threads. Such a partition wrote no new
     /// snapshot: its last segment was emptied, or the snapshot already existed.
-    fn free_threads(&mut self, threads: usize, events: &mut Vec<StartupEvent>) {
+    fn finish_oldest_beyond_threads(&mut self, threads: usize, events: &mut Vec<StartupEvent>) {
         let logs = self.logs.iter().enumerate();
-        let in_work = logs.filter_map(|(at, log)| match log.state {
+        let in_progress = logs.filter_map(|(at, log)| match log.state {
             InferredState::InProgress(order) => Some((order, at)),
             _ => None,
         });
-        let in_work: BTreeMap<usize, usize> = in_work.collect();
-        let over = in_work.len().saturating_sub(threads.max(1));
-        for at in in_work.values().take(over) {
+        let in_progress: BTreeMap<usize, usize> = in_progress.collect();
+        let excess = in_progress.len().saturating_sub(threads.max(1));
+        for at in in_progress.values().take(excess) {
             self.finish(*at, events);
         }
     }
@@ -369,15 +365,15 @@ impl InferredPartition {
             self.segments_done = self.log.segments.len();
             return;
         }
-        let Ok(meta) = fs::metadata(&self.here) else {
+        let Ok(meta) = fs::metadata(&self.local_path) else {
             return;
         };
-        let changed = (meta.mtime(), meta.mtime_nsec());
-        if self.changed == Some(changed) || changed.0 < began_s {
+        let mtime = (meta.mtime(), meta.mtime_nsec());
+        if self.listed_mtime == Some(mtime) || meta.mtime() < began_s {
             return;
         }
-        let is_settled = now.0 - changed.0 * 1000 > SETTLED_MS;
-        self.changed = is_settled.then_some(changed);
+        let may_change_unseen = now.0 - meta.mtime() * 1000 <= RECENT_CHANGE_MS;
+        self.listed_mtime = if may_change_unseen { None } else { Some(mtime) };
         if let Some(newest) = self.newest_snapshot(began_s) {
             let next = self.log.segments.iter().skip(1).map(|next| Some(next.base_offset));
             let ends = next.chain([None]).zip(&self.log.segments);
@@ -392,7 +388,7 @@ impl InferredPartition {
     /// Returns the offset of the newest snapshot that this startup wrote after the first segment.
     fn newest_snapshot(&self, began_s: i64) -> Option<Offset> {
         let first = self.log.segments.first()?.base_offset;
-        let entries = fs::read_dir(&self.here).ok()?.flatten();
+        let entries = fs::read_dir(&self.local_path).ok()?.flatten();
         let written = entries.filter_map(|entry| match PartitionFile::parse(entry.file_name().to_str()?) {
             PartitionFile::Segment { offset, kind: FileKind::Snapshot } if offset > first => {
                 (entry.metadata().ok()?.mtime() >= began_s).then_some(offset)
@@ -404,7 +400,7 @@ impl InferredPartition {
 
     /// Returns whether the current segment's index is preallocated, which shows that it is being read. The last segment
     /// is excluded, because its index always is.
-    fn is_scanned(&self) -> bool {
+    fn is_being_read(&self) -> bool {
         let Some((_, others)) = self.log.segments.split_last() else {
             return false;
         };
@@ -412,13 +408,13 @@ impl InferredPartition {
             return false;
         };
         let index = segment_file_name(segment.base_offset, FileKind::Index);
-        fs::metadata(self.here.join(index)).is_ok_and(|meta| meta.len() == PREALLOCATED_INDEX_BYTES)
+        fs::metadata(self.local_path.join(index)).is_ok_and(|meta| meta.len() == PREALLOCATED_INDEX_BYTES)
     }
 
-    /// Emits an event for each segment finished after the first `before`.
-    fn emit_segments(&self, before: usize, events: &mut Vec<StartupEvent>) {
-        let segments = self.log.segments.get(before + 1..).unwrap_or_default();
-        for next in segments.iter().take(self.segments_done - before) {
+    /// Emits an event for each segment finished after the first `already_reported`.
+    fn emit_segments(&self, already_reported: usize, events: &mut Vec<StartupEvent>) {
+        let segments = self.log.segments.get(already_reported + 1..).unwrap_or_default();
+        for next in segments.iter().take(self.segments_done - already_reported) {
             events.push(StartupEvent::SnapshotWritten { log: self.log.name.clone(), offset: next.base_offset });
         }
     }
@@ -434,7 +430,7 @@ mod tests {
     /// A log dir with the files of a startup.
     struct Dir {
         tmp: tempfile::TempDir,
-        signs: InferredPartitions,
+        partitions: InferredPartitions,
         began: SystemTime,
     }
 
@@ -443,7 +439,7 @@ mod tests {
             let tmp = tempfile::tempdir().unwrap();
             let logs = logs.iter().map(|(name, segments)| {
                 fs::create_dir(tmp.path().join(name)).unwrap();
-                LogBytes {
+                PartitionToRecover {
                     dir: "/d".to_owned(),
                     name: (*name).to_owned(),
                     segments: segments
@@ -453,12 +449,16 @@ mod tests {
                     reads_per_byte: None,
                 }
             });
-            let dir =
-                LoadedDir { path: "/d".to_owned(), here: tmp.path().to_owned(), is_clean: false, logs: logs.collect() };
+            let dir = DirToLoad {
+                path: "/d".to_owned(),
+                local_path: tmp.path().to_owned(),
+                is_clean: false,
+                logs: logs.collect(),
+            };
             let began = fs::metadata(tmp.path()).unwrap().modified().unwrap();
             let since = began.duration_since(SystemTime::UNIX_EPOCH).unwrap();
-            let signs = InferredPartitions::new(vec![dir], i64::try_from(since.as_secs()).unwrap());
-            Self { tmp, signs, began }
+            let partitions = InferredPartitions::new(vec![dir], i64::try_from(since.as_secs()).unwrap());
+            Self { tmp, partitions, began }
         }
 
         fn write(&self, file: &str, len: u64) {
@@ -470,8 +470,8 @@ mod tests {
         fn poll(&mut self, opened: Option<&[&str]>, threads: usize) -> Vec<String> {
             let opened: Option<Vec<PathBuf>> = opened.map(|names| names.iter().map(PathBuf::from).collect());
             let mut events = Vec::new();
-            let signs = &mut self.signs;
-            signs.poll(opened.as_deref(), threads, Timestamp(0), &mut events);
+            let partitions = &mut self.partitions;
+            partitions.poll(opened.as_deref(), threads, Timestamp(0), &mut events);
             let labels = events.into_iter().map(|event| match event {
                 StartupEvent::SegmentBegun { log, of, .. } => format!("{log} of {}", of.unwrap().1),
                 StartupEvent::SnapshotWritten { log, offset } => format!("{log} at {}", offset.0),
@@ -508,7 +508,7 @@ mod tests {
         dir.write("b-0/00000000000000000001.snapshot", 1);
         let labels = ["a-0 at 20", "a-0 done 1", "b-0 of 1", "b-0 done 2"];
         assert_eq!(dir.poll(None, 1), labels);
-        assert_eq!(dir.signs.left(), 0);
+        assert_eq!(dir.partitions.unfinished_count(), 0);
     }
 
     #[test]
@@ -522,7 +522,7 @@ mod tests {
         // A thread recovers one partition at a time, so the other is done although it wrote no snapshot.
         let c = "/d/c-0/00000000000000000000.log";
         assert_eq!(dir.poll(Some(&[c]), 1), ["c-0 of 1", "a-0 done 2"]);
-        assert!(dir.signs.has_one_of(&[PathBuf::from("/elsewhere/c-0/1.log")]));
-        assert!(!dir.signs.has_one_of(&[PathBuf::from("/d/__cluster_metadata-0/1.log")]));
+        assert!(dir.partitions.owns_any(&[PathBuf::from("/elsewhere/c-0/1.log")]));
+        assert!(!dir.partitions.owns_any(&[PathBuf::from("/d/__cluster_metadata-0/1.log")]));
     }
 }

@@ -3,7 +3,7 @@
 use crate::terms::Offset;
 
 /// The bytes of each batch header that Kafka reads twice.
-const HEADER: f64 = 17.0;
+pub(super) const REREAD_HEADER_BYTES: f64 = 17.0;
 /// Bytes between two entries of an offset index, unless a batch is longer (`index.interval.bytes`).
 const INDEX_INTERVAL: f64 = 4096.0;
 /// The size of a batch without its records, in bytes.
@@ -21,7 +21,7 @@ pub(crate) struct SegmentToRecover {
 
 /// The segments of one partition that Kafka reads at startup.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct LogBytes {
+pub(crate) struct PartitionToRecover {
     /// The log dir, as the broker names it.
     pub dir: String,
     pub name: String,
@@ -31,33 +31,29 @@ pub(crate) struct LogBytes {
     pub reads_per_byte: Option<f64>,
 }
 
-impl LogBytes {
+impl PartitionToRecover {
     pub(crate) fn bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
-    /// Returns the bytes read, counting every pass.
-    pub(crate) fn work(&self) -> u64 {
-        self.bytes() + self.silent()
+    /// Returns the bytes that Kafka reads, counting every pass.
+    pub(crate) fn bytes_in_all_passes(&self) -> u64 {
+        self.bytes() + self.index_rebuild_bytes()
     }
 
     /// Returns the bytes of the extra passes that rebuild missing indexes. Kafka logs nothing during them.
-    pub(crate) fn silent(&self) -> u64 {
-        let again = |segment: &SegmentToRecover| segment.bytes * segment.passes.saturating_sub(1);
-        self.segments.iter().map(again).sum()
+    pub(crate) fn index_rebuild_bytes(&self) -> u64 {
+        let extra_bytes = |segment: &SegmentToRecover| segment.bytes * segment.passes.saturating_sub(1);
+        self.segments.iter().map(extra_bytes).sum()
     }
 
-    /// Returns the bytes of the segments before `base_offset`.
-    pub(crate) fn before(&self, base_offset: Offset) -> u64 {
-        let before = |segment: &&SegmentToRecover| segment.base_offset < base_offset;
-        let before = self.segments.iter().filter(before);
-        before.map(|segment| segment.bytes).sum()
+    pub(crate) fn bytes_before(&self, base_offset: Offset) -> u64 {
+        self.segments.iter().filter(|segment| segment.base_offset < base_offset).map(|segment| segment.bytes).sum()
     }
 
     /// Returns the size of the segment at `base_offset`, or 0 if there is none.
-    pub(crate) fn segment(&self, base_offset: Offset) -> u64 {
-        let at = |segment: &&SegmentToRecover| segment.base_offset == base_offset;
-        self.segments.iter().find(at).map_or(0, |segment| segment.bytes)
+    pub(crate) fn segment_bytes(&self, base_offset: Offset) -> u64 {
+        self.segments.iter().find(|segment| segment.base_offset == base_offset).map_or(0, |segment| segment.bytes)
     }
 }
 
@@ -78,7 +74,7 @@ pub(crate) fn reads_per_byte(bytes: u64, records: u64, index_entries: u64) -> Op
         // The size is between one record and the index interval: take the geometric mean.
         ((shortest + BATCH_OVERHEAD).min(longest) * longest).sqrt()
     };
-    Some(1.0 + HEADER / batch.max(BATCH_OVERHEAD))
+    Some(1.0 + REREAD_HEADER_BYTES / batch.max(BATCH_OVERHEAD))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "a ratio; 53 bits are more than enough")]
@@ -108,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_missing_index_adds_a_pass_but_no_bytes() {
-        let log = LogBytes {
+        let log = PartitionToRecover {
             dir: "/d".to_owned(),
             name: "a-0".to_owned(),
             segments: [(0, 10, 1), (5, 20, 2)]
@@ -116,7 +112,10 @@ mod tests {
                 .to_vec(),
             reads_per_byte: None,
         };
-        assert_eq!((log.bytes(), log.silent(), log.work()), (30, 20, 50));
-        assert_eq!((log.before(Offset(5)), log.segment(Offset(5)), log.segment(Offset(9))), (10, 20, 0));
+        assert_eq!((log.bytes(), log.index_rebuild_bytes(), log.bytes_in_all_passes()), (30, 20, 50));
+        assert_eq!(
+            (log.bytes_before(Offset(5)), log.segment_bytes(Offset(5)), log.segment_bytes(Offset(9))),
+            (10, 20, 0)
+        );
     }
 }

@@ -5,7 +5,7 @@ use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::observe::process::{file_identity, is_broker, open_under};
+use crate::observe::process::{file_identity, is_broker, path_under_root};
 use crate::observe::server_log::{ServerLogReader, StartupEvent};
 
 const SERVER_LOG: &str = "server.log";
@@ -14,40 +14,33 @@ const HEAD_BYTES: u64 = 64 << 10;
 /// Parts of the names of Kafka's other logs, which have the same layout.
 const OTHER_LOGS: [&str; 7] = ["controller", "state-change", "cleaner", "request", "authorizer", "audit", "-gc"];
 
-/// How well a file serves as the server log, worst first.
+/// How well a file serves as the server log, worst first. A "start" is the first line of a broker's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
+enum LogRank {
     /// Standard output, without a log line so far.
-    SilentOutput,
+    EmptyStdout,
     /// Standard output with log lines. It may get only the errors.
-    Output,
-    /// Another file with log lines.
-    Lines,
-    /// Standard output with the first line of a broker.
-    OutputWithStart,
-    /// Another file with the first line of a broker.
-    Start,
-    /// The file has Kafka's default name.
-    Named,
+    StdoutWithLines,
+    FileWithLines,
+    StdoutWithStart,
+    FileWithStart,
+    DefaultName,
 }
 
 /// Returns a path to the server log of broker process `pid`: its open `server.log`, another open file with a broker's
 /// log lines, or else its standard output if that is a file.
-///
-/// # Errors
-///
 /// Fails if the descriptors are not readable, as for another user's process.
-pub(crate) fn log_file_of(proc: &Path, pid: u32) -> io::Result<Option<PathBuf>> {
+pub(crate) fn server_log_or_stdout_of(proc: &Path, pid: u32) -> io::Result<Option<PathBuf>> {
     Ok(best_file(proc, pid)?.map(|(_, path)| path))
 }
 
-/// Works like [`log_file_of`], but ignores a standard output without log lines.
+/// Works like [`server_log_or_stdout_of`], but ignores a standard output without log lines.
 pub(crate) fn server_log_of(proc: &Path, pid: u32) -> io::Result<Option<PathBuf>> {
-    let best = best_file(proc, pid)?.filter(|(fit, _)| *fit > Fit::SilentOutput);
+    let best = best_file(proc, pid)?.filter(|(rank, _)| *rank > LogRank::EmptyStdout);
     Ok(best.map(|(_, path)| path))
 }
 
-fn best_file(proc: &Path, pid: u32) -> io::Result<Option<(Fit, PathBuf)>> {
+fn best_file(proc: &Path, pid: u32) -> io::Result<Option<(LogRank, PathBuf)>> {
     let dir = proc.join(pid.to_string());
     // Any process can hold the lock of a log dir, but only a broker's files are read.
     let is_broker = is_broker(proc, pid);
@@ -55,27 +48,30 @@ fn best_file(proc: &Path, pid: u32) -> io::Result<Option<(Fit, PathBuf)>> {
         let descriptor = entry.ok()?.path();
         let link = fs::read_link(&descriptor).ok()?;
         let is_usual = link.ends_with(SERVER_LOG) || descriptor.ends_with("1");
-        let fit = (is_broker || is_usual).then(|| fit(&descriptor, &link))??;
-        Some((fit, path_here(&dir, descriptor, link)))
+        if !is_broker && !is_usual {
+            return None;
+        }
+        Some((rank_of(&descriptor, &link)?, local_path(&dir, descriptor, link)))
     });
     let mut best = None;
-    for file in files {
+    for (rank, path) in files {
         // Kafka opens its log early, and may have 100,000 files open after it.
-        if file.0 == Fit::Named {
-            return Ok(Some(file));
+        if rank == LogRank::DefaultName {
+            return Ok(Some((rank, path)));
         }
-        best = best.max(Some(file));
+        best = best.max(Some((rank, path)));
     }
     Ok(best)
 }
 
-fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
+/// Ranks the open file at `/proc/PID/fd/N`, whose target is `link`. Returns `None` if it cannot be the server log.
+fn rank_of(descriptor: &Path, link: &Path) -> Option<LogRank> {
     let name = link.file_name()?.to_string_lossy();
     if name == SERVER_LOG {
         // A pipe or a device keeps no lines.
-        return fs::metadata(descriptor).map_or(true, |stat| stat.is_file()).then_some(Fit::Named);
+        return fs::metadata(descriptor).map_or(true, |stat| stat.is_file()).then_some(LogRank::DefaultName);
     }
-    // Closing a file releases this process's locks on it.
+    // Segments and `.lock` are never opened, because closing a file releases this process's locks on it.
     let is_data = name.bytes().take_while(u8::is_ascii_digit).count() == 20 || name == ".lock";
     if is_data || !link.is_absolute() {
         return None;
@@ -95,18 +91,18 @@ fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
     let is_output = descriptor.ends_with("1") || descriptor.ends_with("2");
     let is_other = OTHER_LOGS.iter().any(|part| name.contains(part));
     match (is_output, has_start, has_lines) {
-        (true, true, _) => Some(Fit::OutputWithStart),
-        (true, false, true) => Some(Fit::Output),
-        (true, false, false) => descriptor.ends_with("1").then_some(Fit::SilentOutput),
-        (false, true, _) => Some(Fit::Start),
-        (false, false, has_lines) => (has_lines && !is_other).then_some(Fit::Lines),
+        (true, true, _) => Some(LogRank::StdoutWithStart),
+        (true, false, true) => Some(LogRank::StdoutWithLines),
+        (true, false, false) => descriptor.ends_with("1").then_some(LogRank::EmptyStdout),
+        (false, true, _) => Some(LogRank::FileWithStart),
+        (false, false, has_lines) => (has_lines && !is_other).then_some(LogRank::FileWithLines),
     }
 }
 
 /// Returns a path by which this process reaches the file. A name is preferred, because it follows a rotation.
-fn path_here(dir: &Path, descriptor: PathBuf, link: PathBuf) -> PathBuf {
+fn local_path(dir: &Path, descriptor: PathBuf, link: PathBuf) -> PathBuf {
     let open = file_identity(&descriptor);
-    let inside = open_under(&dir.join("root"), &link);
+    let inside = path_under_root(&dir.join("root"), &link);
     if open.is_some() && file_identity(&link) == open {
         link
     } else if open.is_none() || file_identity(&inside) == open {
@@ -133,8 +129,8 @@ mod tests {
         fs::write(&out, "").unwrap();
         fs::write(&log, "").unwrap();
         link(1, &out);
-        assert_eq!(log_file_of(tmp.path(), 7).unwrap(), Some(out));
+        assert_eq!(server_log_or_stdout_of(tmp.path(), 7).unwrap(), Some(out));
         link(9, &log);
-        assert_eq!(log_file_of(tmp.path(), 7).unwrap(), Some(log));
+        assert_eq!(server_log_or_stdout_of(tmp.path(), 7).unwrap(), Some(log));
     }
 }

@@ -2,7 +2,6 @@
 
 pub(super) mod attempts;
 mod changes;
-mod dir_reports;
 mod estimator;
 mod event_source;
 mod inference;
@@ -17,10 +16,12 @@ mod watch;
 pub(crate) use attempts::{StartupAttempt, StartupHistory};
 pub(crate) use estimator::TimeEstimate;
 pub(crate) use event_source::EventSource;
-pub(crate) use inference::{InferredStartup, LoadedDir};
-pub(crate) use log_bytes::{LogBytes, SegmentToRecover, reads_per_byte};
-pub(crate) use log_file::{log_file_of, server_log_of};
-pub(crate) use open_files::{is_listening, listening_here};
-pub(crate) use report::{CatchUp, DirReport, FirstPass, ProgressSource, RecoveryProgress, StartupReport, WorkReport};
+pub(crate) use inference::{DirToLoad, InferredStartup};
+pub(crate) use log_bytes::{PartitionToRecover, SegmentToRecover, reads_per_byte};
+pub(crate) use log_file::{server_log_of, server_log_or_stdout_of};
+pub(crate) use open_files::{is_listening, local_listening_addresses};
+pub(crate) use report::{
+    DirReport, FirstRetentionPass, IsrCatchUp, ProgressSource, RecoveryProgress, RecoveryThreadReport, StartupReport,
+};
 pub(crate) use threads::ProcessIdentity;
-pub(crate) use watch::{LogOrigin, SETTLE, StartupWatch};
+pub(crate) use watch::{LINGER_TIME, LogOrigin, StartupWatch};

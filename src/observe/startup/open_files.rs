@@ -10,30 +10,26 @@ use std::path::{Path, PathBuf};
 use procfs_core::net::{TcpNetEntries, TcpNetEntry, TcpState};
 use procfs_core::{ExplicitSystemInfo, FromReadSI as _};
 
-/// Tracks the open files of one process between polls.
 #[derive(Debug, Default)]
 pub(super) struct OpenFileTracker {
     /// The descriptors of segments. Kafka keeps them open after it has loaded a partition.
-    logs: BTreeMap<u32, PathBuf>,
+    segments: BTreeMap<u32, PathBuf>,
     /// The inodes of its sockets.
     sockets: Vec<u64>,
 }
 
 impl OpenFileTracker {
     /// Returns the segments opened since the last poll, with the paths that the process sees.
-    ///
-    /// # Errors
-    ///
     /// Fails if the descriptors cannot be listed, for example because the process belongs to another user.
     pub(super) fn poll(&mut self, proc: &Path, pid: u32) -> io::Result<Vec<PathBuf>> {
-        let mut logs = BTreeMap::new();
-        let mut new = Vec::new();
+        let mut segments = BTreeMap::new();
+        let mut newly_opened = Vec::new();
         self.sockets.clear();
         for path in fs::read_dir(proc.join(pid.to_string()).join("fd"))?.flatten().map(|entry| entry.path()) {
             let number = path.file_name().and_then(|name| name.to_str()?.parse().ok());
             let Some(number) = number else { continue };
-            if let Some(known) = self.logs.remove(&number) {
-                logs.insert(number, known);
+            if let Some(segment) = self.segments.remove(&number) {
+                segments.insert(number, segment);
                 continue;
             }
             // It may have been closed meanwhile.
@@ -41,14 +37,14 @@ impl OpenFileTracker {
                 continue;
             };
             if file.extension() == Some(OsStr::new("log")) {
-                new.push(file.clone());
-                logs.insert(number, file);
-            } else if let Some(inode) = socket(&file) {
+                newly_opened.push(file.clone());
+                segments.insert(number, file);
+            } else if let Some(inode) = socket_inode(&file) {
                 self.sockets.push(inode);
             }
         }
-        self.logs = logs;
-        Ok(new)
+        self.segments = segments;
+        Ok(newly_opened)
     }
 
     /// Returns whether the process owned the socket at the last poll.
@@ -57,14 +53,13 @@ impl OpenFileTracker {
     }
 }
 
-/// Returns the inode in `socket:[812]`.
-fn socket(link: &Path) -> Option<u64> {
+fn socket_inode(link: &Path) -> Option<u64> {
     let inode = link.to_str()?.strip_prefix("socket:[")?;
     inode.strip_suffix(']')?.parse().ok()
 }
 
 /// Returns the inodes of the sockets that listen on one of `ports` in the network namespace of process `pid`.
-pub(super) fn listening(proc: &Path, pid: u32, ports: &[u16]) -> Vec<u64> {
+pub(super) fn listening_inodes(proc: &Path, pid: u32, ports: &[u16]) -> Vec<u64> {
     let sockets = listening_sockets(&proc.join(pid.to_string())).into_iter();
     sockets.filter(|socket| ports.contains(&socket.local_address.port())).map(|socket| socket.inode).collect()
 }
@@ -72,13 +67,13 @@ pub(super) fn listening(proc: &Path, pid: u32, ports: &[u16]) -> Vec<u64> {
 /// Returns whether process `pid` listens on one of `ports`. If its descriptors are not readable, any listener counts.
 pub(crate) fn is_listening(proc: &Path, pid: u32, ports: &[u16]) -> bool {
     let mut open = OpenFileTracker::default();
-    let is_seen = open.poll(proc, pid).is_ok();
-    let mut sockets = listening(proc, pid, ports).into_iter();
-    sockets.any(|inode| !is_seen || open.has_socket(inode))
+    let can_see_sockets = open.poll(proc, pid).is_ok();
+    let mut sockets = listening_inodes(proc, pid, ports).into_iter();
+    sockets.any(|inode| !can_see_sockets || open.has_socket(inode))
 }
 
 /// Returns the listening addresses in the network namespace of this process.
-pub(crate) fn listening_here(proc: &Path) -> Vec<(IpAddr, u16)> {
+pub(crate) fn local_listening_addresses(proc: &Path) -> Vec<(IpAddr, u16)> {
     let addresses = listening_sockets(&proc.join("self")).into_iter().map(|socket| socket.local_address);
     addresses.map(|address| (address.ip().to_canonical(), address.port())).collect()
 }
@@ -102,12 +97,12 @@ mod tests {
         // No other test uses this address, so none can take over the port.
         let own = std::net::TcpListener::bind("127.1.2.3:0").unwrap();
         let address = own.local_addr().unwrap();
-        let here = listening_here(Path::new("/proc"));
+        let here = local_listening_addresses(Path::new("/proc"));
         assert!(here.contains(&(address.ip(), address.port())), "{here:?}");
         // Dropping is not enough: a child that another test is starting holds a copy of the socket until its `exec`.
         let socket = std::net::TcpStream::from(std::os::fd::OwnedFd::from(own));
         socket.shutdown(std::net::Shutdown::Both).unwrap();
-        let here = listening_here(Path::new("/proc"));
+        let here = local_listening_addresses(Path::new("/proc"));
         assert!(!here.contains(&(address.ip(), address.port())));
     }
 
@@ -144,7 +139,7 @@ mod tests {
         };
         let text = format!("  sl  local_address rem_address   st\n{}{}", line("2384", "0A", 5), line("2385", "01", 6));
         fs::write(dir.join("tcp"), text).unwrap();
-        assert_eq!(listening(tmp.path(), 7, &[9092, 9093]), [5]);
-        assert!(listening(tmp.path(), 7, &[9093]).is_empty());
+        assert_eq!(listening_inodes(tmp.path(), 7, &[9092, 9093]), [5]);
+        assert!(listening_inodes(tmp.path(), 7, &[9093]).is_empty());
     }
 }

@@ -40,7 +40,6 @@ pub struct DirReport {
     /// The source of `logs_done`; `None` until there is one.
     #[serde(default)]
     pub logs_by: Option<ProgressSource>,
-    /// The number of partitions that failed to load.
     pub failed: u64,
     /// The progress in bytes; `None` if the files are not visible.
     pub progress: Option<RecoveryProgress>,
@@ -48,7 +47,7 @@ pub struct DirReport {
 
 /// The partition that a recovery thread is working on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WorkReport {
+pub struct RecoveryThreadReport {
     /// The log dir, as an index into [`StartupReport::dirs`].
     pub dir: usize,
     /// The thread's number within the log dir, from 0.
@@ -71,7 +70,6 @@ pub struct WorkReport {
 pub enum ProgressSource {
     /// The counters of the recovery threads in `/proc`.
     Threads,
-    /// The broker's server log.
     Log,
     /// The broker's metrics over HTTP.
     Metrics,
@@ -116,7 +114,7 @@ pub struct StartupReport {
     pub phase: StartupPhase,
     pub dirs: Vec<DirReport>,
     /// The partitions that are being recovered.
-    pub works: Vec<WorkReport>,
+    pub works: Vec<RecoveryThreadReport>,
     /// The partitions finished since the last poll, as the index of the log dir and the name of the partition dir.
     pub finished: Vec<(usize, String)>,
     /// The number of segments read in full.
@@ -135,10 +133,10 @@ pub struct StartupReport {
     /// The number of times the controller rejected the broker's registration.
     pub refused: u64,
     /// The progress in rejoining the ISRs, once the partitions are loaded.
-    pub catch_up: Option<CatchUp>,
+    pub catch_up: Option<IsrCatchUp>,
     /// What the first retention pass will delete; `None` before that is known.
     #[serde(default)]
-    pub first_pass: Option<FirstPass>,
+    pub first_pass: Option<FirstRetentionPass>,
     pub sources: Vec<SourceReport>,
     /// The outcome; `None` while the startup is in progress.
     pub end: Option<StartupEnd>,
@@ -149,7 +147,7 @@ pub struct StartupReport {
 
 impl StartupReport {
     /// Returns the number of finished partitions and the total, over the log dirs known so far.
-    pub fn logs(&self) -> (u64, u64) {
+    pub fn partitions_done_and_total(&self) -> (u64, u64) {
         self.dirs.iter().fold((0, 0), |(done, all), dir| (done + dir.logs_done, all + dir.logs_total.unwrap_or(0)))
     }
 
@@ -160,14 +158,14 @@ impl StartupReport {
     }
 
     /// Merges in the one-time items of an `older` report that was not delivered.
-    pub(crate) fn absorb(&mut self, older: Self) {
+    pub(crate) fn merge_undelivered(&mut self, older: Self) {
         self.finished.splice(..0, older.finished);
         self.troubles.splice(..0, older.troubles);
         self.history = self.history.take().or(older.history);
     }
 
     /// Returns the unfinished log dir with the most time left; `None` if the broker has only one dir.
-    pub(crate) fn slowest(&self) -> Option<&DirReport> {
+    pub(crate) fn slowest_dir(&self) -> Option<&DirReport> {
         if self.dirs.len() <= 1 {
             return None;
         }
@@ -181,7 +179,7 @@ impl StartupReport {
 
 /// The state of a broker's replicas according to the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct CatchUp {
+pub struct IsrCatchUp {
     /// Whether the broker is fenced; `None` until this incarnation has registered.
     pub fenced: Option<bool>,
     /// The number of partitions with a replica on this broker.
@@ -195,7 +193,7 @@ pub struct CatchUp {
     pub as_of: Option<Timestamp>,
 }
 
-impl CatchUp {
+impl IsrCatchUp {
     /// Returns whether the broker is still unregistered, fenced, or outside an ISR.
     pub(crate) fn is_behind(&self) -> bool {
         self.fenced != Some(false) || self.not_in_sync > 0
@@ -205,7 +203,7 @@ impl CatchUp {
 /// The segments that Kafka deletes 30 s after loading its partitions (`log.initial.task.delay.ms`), computed from the
 /// files and the topic settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct FirstPass {
+pub struct FirstRetentionPass {
     pub segments: u64,
     /// Their size on the volume in bytes, including indexes.
     pub bytes: u64,
@@ -216,7 +214,7 @@ pub struct FirstPass {
     pub unknown_topics: Vec<String>,
 }
 
-impl FirstPass {
+impl FirstRetentionPass {
     pub(crate) fn is_complete(&self) -> bool {
         self.unknown_topics.is_empty()
     }

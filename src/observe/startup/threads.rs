@@ -26,28 +26,27 @@ pub(crate) struct ProcessIdentity {
 
 impl ProcessIdentity {
     /// Identifies process `pid`. Returns `None` if it does not exist or is a zombie.
-    pub(crate) fn of(proc: &Path, pid: u32) -> Option<Self> {
+    pub(crate) fn read(proc: &Path, pid: u32) -> Option<Self> {
         let stat = stat_of(&proc.join(pid.to_string()))?;
         (!matches!(stat.state, 'Z' | 'X')).then_some(Self { pid, started: stat.starttime })
     }
 
-    pub(super) fn root(&self, proc: &Path) -> PathBuf {
+    pub(super) fn root_dir(&self, proc: &Path) -> PathBuf {
         proc.join(self.pid.to_string()).join("root")
     }
 
     /// Returns the start time in Unix ms, accurate to a second; `None` if the host's boot time is not readable.
     pub(crate) fn began_ms(&self, proc: &Path) -> Option<i64> {
         let host_began = boot_time(&fs::read_to_string(proc.join("stat")).ok()?)?;
-        Some((host_began + i64::try_from(self.began_s()).ok()?) * 1000)
+        Some((host_began + i64::try_from(self.began_s_after_boot()).ok()?) * 1000)
     }
 
-    /// Returns the start time in seconds since the host booted.
-    pub(crate) fn began_s(&self) -> u64 {
+    pub(crate) fn began_s_after_boot(&self) -> u64 {
         self.started / rustix::param::clock_ticks_per_second().max(1)
     }
 
     /// Checks whether a signal such as SIGSTOP has suspended process `pid`.
-    pub(crate) fn is_frozen(proc: &Path, pid: u32) -> bool {
+    pub(crate) fn is_suspended(proc: &Path, pid: u32) -> bool {
         stat_of(&proc.join(pid.to_string())).is_some_and(|stat| stat.state == 'T')
     }
 
@@ -61,7 +60,7 @@ impl ProcessIdentity {
     }
 
     pub(crate) fn is_running(&self, proc: &Path) -> bool {
-        Self::of(proc, self.pid) == Some(*self)
+        Self::read(proc, self.pid) == Some(*self)
     }
 }
 
@@ -95,8 +94,7 @@ const CONFIRM_POLLS: u8 = 10;
 
 #[derive(Debug, Clone, Copy, Default)]
 struct ThreadState {
-    /// The counters at the last mark.
-    before: ThreadReads,
+    baseline: ThreadReads,
     now: ThreadReads,
     polls: u8,
 }
@@ -104,7 +102,7 @@ struct ThreadState {
 impl ThreadState {
     /// Returns whether this is certainly a recovery thread. A thread started by one inherits its name until it runs,
     /// but reads nothing.
-    fn counts(&self) -> bool {
+    fn is_confirmed(&self) -> bool {
         self.now.bytes > 0 || self.polls >= CONFIRM_POLLS
     }
 }
@@ -113,37 +111,33 @@ impl ThreadState {
 #[derive(Debug, Default)]
 pub(crate) struct RecoveryThreads {
     /// The threads with other names, and how often each was checked.
-    others: BTreeMap<u32, u8>,
-    /// A thread that has ended keeps its last counters.
-    seen: BTreeMap<ThreadKey, ThreadState>,
+    other_threads: BTreeMap<u32, u8>,
+    /// The recovery threads. One that has ended keeps its last counters.
+    recovery: BTreeMap<ThreadKey, ThreadState>,
     /// The number of live recovery threads at the last poll.
-    pub(super) alive: usize,
+    pub(super) alive_count: usize,
 }
 
 impl RecoveryThreads {
     /// Samples the recovery threads of process `pid`. There are none before loading starts.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the counters are not readable, as for another user's process. The count of live threads is still
-    /// updated.
+    /// Fails if the counters are not readable, as for another user's process, but still updates `alive_count`.
     pub(crate) fn poll(&mut self, proc: &Path, pid: u32) -> io::Result<()> {
         let tasks = proc.join(pid.to_string()).join("task");
-        let mut others = BTreeMap::new();
+        let mut other_threads = BTreeMap::new();
         let mut denied = None;
-        let alive_before = std::mem::take(&mut self.alive);
+        let alive_before = std::mem::take(&mut self.alive_count);
         for thread in fs::read_dir(tasks)?.flatten().map(|entry| entry.path()) {
             let id = thread.file_name().and_then(|id| id.to_str()?.parse().ok());
             let Some(id) = id else { continue };
-            let checks = self.others.get(&id).copied().unwrap_or(0);
+            let checks = self.other_threads.get(&id).copied().unwrap_or(0);
             if checks < NAME_POLLS {
                 // The thread may have ended since the listing.
                 let Ok(name) = fs::read_to_string(thread.join("comm")) else {
                     continue;
                 };
                 if name.starts_with(RECOVERY_THREAD) {
-                    self.alive += 1;
-                    if let Err(error) = self.take(&thread, id)
+                    self.alive_count += 1;
+                    if let Err(error) = self.sample_thread(&thread, id)
                         && error.kind() == io::ErrorKind::PermissionDenied
                     {
                         denied = Some(error);
@@ -152,16 +146,16 @@ impl RecoveryThreads {
                 }
             }
             self.forget(&thread, id);
-            others.insert(id, checks.saturating_add(1).min(NAME_POLLS));
+            other_threads.insert(id, checks.saturating_add(1).min(NAME_POLLS));
         }
-        self.others = others;
-        if self.alive != alive_before {
-            tracing::debug!(target: "startup", pid, threads = self.alive, "The number of recovery threads changed.");
+        self.other_threads = other_threads;
+        if self.alive_count != alive_before {
+            tracing::debug!(target: "startup", pid, threads = self.alive_count, "The number of recovery threads changed.");
         }
         denied.map_or(Ok(()), Err)
     }
 
-    fn take(&mut self, thread: &Path, id: u32) -> io::Result<()> {
+    fn sample_thread(&mut self, thread: &Path, id: u32) -> io::Result<()> {
         let counters = fs::read(thread.join("io"))?;
         let Some(stat) = stat_of(thread) else {
             return Ok(());
@@ -173,33 +167,33 @@ impl RecoveryThreads {
             cpu_ms: times.map(|times| times.sum_exec_runtime / NS_PER_MS + waited_ms),
             waited_ms,
         };
-        let seen = self.seen.entry((stat.starttime, id)).or_default();
-        seen.now = reads;
-        seen.polls = seen.polls.saturating_add(1);
+        let tracked = self.recovery.entry((stat.starttime, id)).or_default();
+        tracked.now = reads;
+        tracked.polls = tracked.polls.saturating_add(1);
         Ok(())
     }
 
     /// Forgets a thread that has since changed its name. The start time guards against a reused id.
     fn forget(&mut self, thread: &Path, id: u32) {
-        if self.seen.keys().any(|(_, of)| *of == id)
+        if self.recovery.keys().any(|(_, thread_id)| *thread_id == id)
             && let Some(stat) = stat_of(thread)
         {
-            self.seen.remove(&(stat.starttime, id));
+            self.recovery.remove(&(stat.starttime, id));
         }
     }
 
-    /// Saves the latest counters as the "before" sample.
-    pub(crate) fn mark(&mut self) {
-        for seen in self.seen.values_mut() {
-            seen.before = seen.now;
+    /// Saves the latest counters as the earlier of the two samples that `read_counters` returns.
+    pub(crate) fn save_baseline(&mut self) {
+        for state in self.recovery.values_mut() {
+            state.baseline = state.now;
         }
     }
 
-    /// Returns each thread's counters at the last mark and now, in start order. Threads that have ended are included.
-    pub(crate) fn reads(&self) -> ReadCounters {
-        let seen = self.seen.values().filter(|seen| seen.counts());
-        let (before, after) = seen.map(|seen| (seen.before, seen.now)).unzip();
-        ReadCounters { before, after }
+    /// Returns each thread's baseline and current counters, in start order. Threads that have ended are included.
+    pub(crate) fn read_counters(&self) -> ReadCounters {
+        let confirmed = self.recovery.values().filter(|state| state.is_confirmed());
+        let (before_log_read, after_log_read) = confirmed.map(|state| (state.baseline, state.now)).unzip();
+        ReadCounters { before_log_read, after_log_read }
     }
 }
 
@@ -227,41 +221,41 @@ mod tests {
         // This thread has started but has not set its name yet.
         thread(8, "java", 50, 0);
         look(&mut threads);
-        assert_eq!((threads.alive, threads.reads()), (0, ReadCounters::default()));
+        assert_eq!((threads.alive_count, threads.read_counters()), (0, ReadCounters::default()));
         thread(8, "log-recovery-/v", 50, 30);
         look(&mut threads);
-        threads.mark();
+        threads.save_baseline();
         // The ids have wrapped around: this thread started later.
         thread(3, "log-recovery-/v", 60, 12);
         thread(8, "log-recovery-/v", 50, 31);
         look(&mut threads);
-        let reads = threads.reads();
-        assert_eq!((bytes(&reads.before), bytes(&reads.after)), (vec![30, 0], vec![31, 12]));
+        let reads = threads.read_counters();
+        assert_eq!((bytes(&reads.before_log_read), bytes(&reads.after_log_read)), (vec![30, 0], vec![31, 12]));
         // A thread inherits its parent's name until it runs.
         thread(9, "log-recovery-/v", 70, 0);
         look(&mut threads);
-        assert_eq!(bytes(&threads.reads().after), [31, 12]);
+        assert_eq!(bytes(&threads.read_counters().after_log_read), [31, 12]);
         thread(9, "kafka-scheduler", 70, 5);
         look(&mut threads);
-        assert_eq!(bytes(&threads.reads().after), [31, 12]);
-        assert_eq!(threads.seen.len(), 2);
+        assert_eq!(bytes(&threads.read_counters().after_log_read), [31, 12]);
+        assert_eq!(threads.recovery.len(), 2);
         fs::remove_dir_all(tasks.join("8")).unwrap();
         thread(3, "log-recovery-/v", 60, 20);
         look(&mut threads);
-        assert_eq!((threads.alive, bytes(&threads.reads().after)), (1, vec![31, 20]));
+        assert_eq!((threads.alive_count, bytes(&threads.read_counters().after_log_read)), (1, vec![31, 20]));
         for _ in 0..NAME_POLLS {
             look(&mut threads);
         }
-        assert_eq!(threads.others.get(&7), Some(&NAME_POLLS));
+        assert_eq!(threads.other_threads.get(&7), Some(&NAME_POLLS));
     }
 
     #[test]
     fn an_exited_process_is_not_running() {
         let proc = Path::new("/proc");
-        let life = ProcessIdentity::of(proc, std::process::id()).unwrap();
+        let life = ProcessIdentity::read(proc, std::process::id()).unwrap();
         assert!(life.is_running(proc));
         let mut child = std::process::Command::new("true").spawn().unwrap();
-        let life = ProcessIdentity::of(proc, child.id());
+        let life = ProcessIdentity::read(proc, child.id());
         child.wait().unwrap();
         assert!(life.is_none_or(|life| !life.is_running(proc)));
         let tmp = tempfile::tempdir().unwrap();
@@ -270,7 +264,7 @@ mod tests {
         // The name is neither UTF-8 nor free of parentheses.
         let stat = b"5 (a\xff) b) S 1 5 5 0 -1 4 0 0 0 0 1 2 0 0 20 0 9 0 777";
         fs::write(dir.join("stat"), [stat, " 1".repeat(30).as_bytes()].concat()).unwrap();
-        let life = ProcessIdentity::of(tmp.path(), 5).unwrap();
+        let life = ProcessIdentity::read(tmp.path(), 5).unwrap();
         assert_eq!((life.pid, life.started), (5, 777));
     }
 }

@@ -1,7 +1,6 @@
 //! Finds what could kill a slow startup: systemd timeouts, the cgroup's memory limit and the kernel's OOM killer.
 //!
-//! The memory limit and the CPU quota are read from cgroup v1 or v2. Out-of-memory kills of Java processes are found in
-//! the kernel log.
+//! It also reads a process's CPU quota and the memory that krescue itself has left. Both cgroup v1 and v2 work.
 
 pub(crate) mod systemd;
 
@@ -10,7 +9,7 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::kernel_records::each_line;
+use crate::observe::kernel_records::{for_each_kernel_line, logged_at_us};
 
 pub(crate) use systemd::UnitLimits;
 
@@ -42,18 +41,19 @@ pub fn supervision_of(root: &Path, pid: u32) -> Supervision {
     Supervision {
         in_pod: text.contains("kubepods"),
         cgroup: cgroup_of(root, &text),
-        ..supervision_by(root, unit.as_deref())
+        ..supervision_of_unit(root, unit.as_deref())
     }
 }
 
 /// Reads what is available without a process: the limits of `unit` and the kernel's out-of-memory kills.
-pub(super) fn supervision_by(root: &Path, unit: Option<&str>) -> Supervision {
-    let mut seen = Supervision { unit: unit.map(|unit| systemd::unit_limits(root, unit)), ..Supervision::default() };
+pub(super) fn supervision_of_unit(root: &Path, unit: Option<&str>) -> Supervision {
+    let unit = unit.map(|unit| systemd::unit_limits(root, unit));
+    let mut supervision = Supervision { unit, ..Supervision::default() };
     match kernel_kills(&root.join("dev/kmsg")) {
-        Ok(kills) => seen.kills = kills,
-        Err(error) => seen.unseen.push(format!("the kernel's messages ({error})")),
+        Ok(kills) => supervision.kills = kills,
+        Err(error) => supervision.unseen.push(format!("the kernel's messages ({error})")),
     }
-    seen
+    supervision
 }
 
 /// The memory limit and usage of a cgroup.
@@ -76,7 +76,7 @@ fn memberships(text: &str) -> impl Iterator<Item = (&str, &str)> {
 
 /// Returns the cgroup that `text` (`/proc/PID/cgroup`) names; `None` where its files cannot be read.
 fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
-    let mut found = None;
+    let mut v2_cgroup = None;
     for (controllers, path) in memberships(text) {
         let inside = path.trim_start_matches('/');
         if controllers.split(',').any(|name| name == "memory") {
@@ -84,14 +84,14 @@ fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
             return read_cgroup(&dir, path, ["memory.limit_in_bytes", "memory.usage_in_bytes", "memory.oom_control"]);
         }
         if controllers.is_empty() {
-            let unified = ["sys/fs/cgroup", "sys/fs/cgroup/unified"];
-            found = unified.into_iter().find_map(|mount| {
+            let v2_mounts = ["sys/fs/cgroup", "sys/fs/cgroup/unified"];
+            v2_cgroup = v2_mounts.into_iter().find_map(|mount| {
                 let dir = root.join(mount).join(inside);
                 read_cgroup(&dir, path, ["memory.max", "memory.current", "memory.events"])
             });
         }
     }
-    found
+    v2_cgroup
 }
 
 /// Returns the memory that this process's cgroups leave for files in a tmpfs; `None` if they have no limit.
@@ -121,7 +121,8 @@ pub(crate) fn spare_memory(root: &Path) -> io::Result<Option<u64>> {
             };
             let stat = fs::read_to_string(dir.join("memory.stat"))?;
             let used = stat.lines().filter_map(|line| line.split_once(' ')).filter(|(name, _)| counters.contains(name));
-            spare.push(limit.saturating_sub(used.map(|(_, bytes)| number(bytes)).sum::<io::Result<u64>>()?));
+            let used = used.map(|(_, bytes)| number(bytes)).sum::<io::Result<u64>>()?;
+            spare.push(limit.saturating_sub(used));
         }
     }
     Ok(spare.into_iter().min())
@@ -143,29 +144,29 @@ pub(super) fn cpu_quota_of(root: &Path, pid: u32) -> Option<f64> {
 /// Returns the quota of one cgroup in cores; `max` and -1 spell "no limit".
 fn cpu_quota(dir: &Path) -> Option<f64> {
     let text = |name: &str| fs::read_to_string(dir.join(name)).ok();
-    let both = text("cpu.max").or_else(|| Some(text("cpu.cfs_quota_us")? + &text("cpu.cfs_period_us")?))?;
-    let mut numbers = both.split_whitespace().map(|word| word.parse::<u32>().ok());
+    let quota_and_period = text("cpu.max").or_else(|| Some(text("cpu.cfs_quota_us")? + &text("cpu.cfs_period_us")?))?;
+    let mut numbers = quota_and_period.split_whitespace().map(|word| word.parse::<u32>().ok());
     Some(f64::from(numbers.next()??) / f64::from(numbers.next()??))
 }
 
-fn read_cgroup(dir: &Path, path: &str, [max, now, events]: [&str; 3]) -> Option<Cgroup> {
+/// Reads the memory files in `dir`, whose names depend on the cgroup version. `path` is the name to report.
+fn read_cgroup(dir: &Path, path: &str, [limit_file, usage_file, events_file]: [&str; 3]) -> Option<Cgroup> {
     let text = |name: &str| fs::read_to_string(dir.join(name)).ok();
     let number = |name: &str| text(name)?.trim().parse::<u64>().ok();
-    let memory_now = number(now)?;
-    let oom_kills = text(events).and_then(|text| {
+    let memory_now = number(usage_file)?;
+    let oom_kills = text(events_file).and_then(|text| {
         let line = text.lines().find_map(|line| line.strip_prefix("oom_kill "));
         line?.trim().parse().ok()
     });
     Some(Cgroup {
         path: path.to_owned(),
         // Version 1 spells "no limit" as the largest number of pages.
-        memory_max: number(max).filter(|max| *max < 1 << 62),
+        memory_max: number(limit_file).filter(|limit| *limit < 1 << 62),
         memory_now: Some(memory_now),
         oom_kills,
     })
 }
 
-/// An out-of-memory kill.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KernelKill {
     pub pid: u32,
@@ -175,22 +176,21 @@ pub struct KernelKill {
     pub by_cgroup: bool,
 }
 
-/// Reads the kills from the kernel log at `path` (`/dev/kmsg`).
 fn kernel_kills(path: &Path) -> io::Result<Vec<KernelKill>> {
     let mut kills = Vec::new();
-    each_line(path, |record| kills.extend(parse_kill(record)))?;
+    for_each_kernel_line(path, |record| kills.extend(parse_kill(record)))?;
     Ok(kills)
 }
 
+/// Parses `Out of memory: Killed process 812 (java) ...`. Kills of other programs are ignored.
 fn parse_kill(record: &str) -> Option<KernelKill> {
-    let (head, text) = record.split_once(';')?;
-    let micros: u64 = head.split(',').nth(2)?.parse().ok()?;
+    let (header, text) = record.split_once(';')?;
     let (why, rest) = text.split_once("illed process ")?;
     let (pid, rest) = rest.split_once(" (")?;
     let (name, _) = rest.split_once(')')?;
     (name == "java").then_some(KernelKill {
         pid: pid.parse().ok()?,
-        at_s: micros / 1_000_000,
+        at_s: logged_at_us(header)? / 1_000_000,
         by_cgroup: why.starts_with("Memory cgroup"),
     })
 }

@@ -9,21 +9,20 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::observe::protected::quiet_command;
-use crate::observe::server_log::journal::{self, STARTED_ID, STARTING_ID, field, time};
+use crate::observe::server_log::journal::{self, STARTED_ID, STARTING_ID, entry_field, entry_time};
 use crate::observe::unit::syntax::span_ms;
-use crate::observe::unit::{Service, assignments, is_missing};
+use crate::observe::unit::{UnitService, is_certainly_missing, unit_assignments};
 use crate::terms::Timestamp;
 
 /// The properties that `systemctl show` is asked for, for [`UnitLimits`].
 const LIMIT_PROPERTIES: &str =
     "Type,TimeoutStartUSec,TimeoutStopUSec,RuntimeMaxUSec,NRestarts,StartLimitBurst,StartLimitIntervalUSec";
 
-/// The same for [`UnitState`].
 const STATE_PROPERTIES: &str = "Id,LoadState,ActiveState,Result,ExecMainStatus,EnvironmentFiles,ExecStartPre,Requires,Requisite,\
     BindsTo,Wants,After,TimeoutStartUSec,TimeoutStopUSec,NRestarts,StartLimitBurst,StartLimitIntervalUSec";
 
 /// The mark of an environment file that must exist.
-const REQUIRED: &str = " (ignore_errors=no)";
+const REQUIRED_MARK: &str = " (ignore_errors=no)";
 
 /// The `MESSAGE_ID`s of systemd's entries in the journal.
 const STOPPING_ID: &str = "de5b426a63be47a7b6ac3eaac82e2f6f";
@@ -53,22 +52,26 @@ pub struct UnitLimits {
 
 impl UnitLimits {
     /// Returns the time in ms after which systemd kills a startup, and the setting responsible.
-    pub(crate) fn deadline(&self) -> Option<(u64, &'static str)> {
+    pub(crate) fn startup_deadline(&self) -> Option<(u64, &'static str)> {
         // A `simple` unit counts as started at once, whatever its process does.
-        let waits = matches!(self.kind.as_deref(), Some("notify" | "notify-reload" | "forking" | "dbus"));
-        let start = if waits { self.start_ms.map(|ms| (ms, "TimeoutStartSec")) } else { None };
+        let waits_for_startup = matches!(self.kind.as_deref(), Some("notify" | "notify-reload" | "forking" | "dbus"));
+        let start = if waits_for_startup { self.start_ms.map(|ms| (ms, "TimeoutStartSec")) } else { None };
         let life = self.life_ms.map(|ms| (ms, "RuntimeMaxSec"));
         start.into_iter().chain(life).min()
     }
 
-    fn take(&mut self, key: &str, value: &str) {
+    /// Applies a property of `systemctl show` or a setting of a unit file.
+    fn set(&mut self, key: &str, value: &str) {
         let value = value.trim();
         let number = || value.parse().ok();
         match key.trim() {
             "Type" => self.kind = Some(value.to_owned()),
             "TimeoutStartUSec" | "TimeoutStartSec" => self.start_ms = span_ms(value),
             "TimeoutStopUSec" | "TimeoutStopSec" => self.stop_ms = span_ms(value),
-            "TimeoutSec" => (self.start_ms, self.stop_ms) = (span_ms(value), span_ms(value)),
+            "TimeoutSec" => {
+                self.start_ms = span_ms(value);
+                self.stop_ms = self.start_ms;
+            }
             "RuntimeMaxUSec" | "RuntimeMaxSec" => self.life_ms = span_ms(value),
             "StartLimitIntervalUSec" | "StartLimitIntervalSec" => self.burst_ms = span_ms(value),
             "NRestarts" => self.restarts = number(),
@@ -81,18 +84,18 @@ impl UnitLimits {
 /// Returns the limits of `unit`. `root` is `/`, except in tests, which do not run `systemctl`.
 pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
     let mut limits = UnitLimits { name: unit.to_owned(), ..UnitLimits::default() };
-    let shown = (root == Path::new("/")).then(|| show(LIMIT_PROPERTIES, &[unit.to_owned()])).flatten();
-    let from_systemctl = shown.is_some();
-    if let Some(text) = shown {
+    let output = if root == Path::new("/") { systemctl_show(LIMIT_PROPERTIES, &[unit.to_owned()]) } else { None };
+    let from_systemctl = output.is_some();
+    if let Some(text) = output {
         for (key, value) in text.lines().filter_map(|line| line.split_once('=')) {
-            limits.take(key, value);
+            limits.set(key, value);
         }
     } else {
         // These are systemd's defaults, which the files override.
-        limits.take("Type", "simple");
-        limits.take("TimeoutSec", "90");
-        for assignment in assignments(root, unit) {
-            limits.take(&assignment.key, &assignment.value);
+        limits.set("Type", "simple");
+        limits.set("TimeoutSec", "90");
+        for assignment in unit_assignments(root, unit) {
+            limits.set(&assignment.key, &assignment.value);
         }
     }
     tracing::debug!(target: "process", from_systemctl, ?limits, "Read the limits of the systemd unit.");
@@ -100,7 +103,7 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
 }
 
 /// Returns these properties of `units`, with an empty line between two units.
-fn show(properties: &str, units: &[String]) -> Option<String> {
+fn systemctl_show(properties: &str, units: &[String]) -> Option<String> {
     let mut systemctl = quiet_command("systemctl")?;
     systemctl.args(["show", "--no-pager", "-p", properties, "--"]).args(units).env("LC_ALL", "C");
     let output = systemctl.output().ok()?;
@@ -128,38 +131,38 @@ pub(crate) struct UnitState(String);
 
 impl UnitState {
     /// Returns `None` if systemd does not answer, or has not loaded `unit`.
-    pub(crate) fn of(unit: &str) -> Option<Self> {
-        let state = Self(show(STATE_PROPERTIES, &[unit.to_owned()])?);
+    pub(crate) fn query(unit: &str) -> Option<Self> {
+        let state = Self(systemctl_show(STATE_PROPERTIES, &[unit.to_owned()])?);
         match state.value("LoadState") {
             "loaded" => Some(state),
-            "masked" => Some(state.unmasked()),
+            "masked" => Some(state.with_unit_file_settings()),
             _ => None,
         }
     }
 
     /// Returns the state of a masked unit, with the dependencies and timeouts from its unit files, which systemd does
     /// not load while it is masked. A repair masks the unit, and these settings apply again once it is unmasked.
-    fn unmasked(&self) -> Self {
+    fn with_unit_file_settings(&self) -> Self {
         let root = Path::new("/");
-        let all = assignments(root, self.name());
-        let service = Service::read(root, self.name());
-        let last = |keys: &[&str]| all.iter().rfind(|assignment| keys.contains(&assignment.key.as_str()));
+        let settings = unit_assignments(root, self.name());
+        let service = UnitService::read(root, self.name());
+        let last_setting = |keys: &[&str]| settings.iter().rfind(|assignment| keys.contains(&assignment.key.as_str()));
         let mut lines = Vec::new();
         for key in ["Requires", "Requisite", "BindsTo", "Wants", "After"] {
-            let assigned = all.iter().filter(|assignment| assignment.key == key);
+            let assigned = settings.iter().filter(|assignment| assignment.key == key);
             let names = assigned.flat_map(|assignment| assignment.value.split_whitespace());
             let names: Vec<_> = names.filter(|name| !name.contains('%')).collect();
             lines.push(format!("{key}={}", names.join(" ")));
         }
         for (property, found) in [
-            ("ExecStartPre", last(&["ExecStartPre"])),
-            ("TimeoutStartUSec", last(&["TimeoutStartSec", "TimeoutSec"])),
-            ("TimeoutStopUSec", last(&["TimeoutStopSec", "TimeoutSec"])),
+            ("ExecStartPre", last_setting(&["ExecStartPre"])),
+            ("TimeoutStartUSec", last_setting(&["TimeoutStartSec", "TimeoutSec"])),
+            ("TimeoutStopUSec", last_setting(&["TimeoutStopSec", "TimeoutSec"])),
         ] {
             lines.extend(found.map(|assignment| format!("{property}={}", assignment.value)));
         }
-        let files = service.missing.iter();
-        lines.extend(files.map(|file| format!("EnvironmentFiles={}{REQUIRED}", file.display())));
+        let files = service.missing_environment_files.iter();
+        lines.extend(files.map(|file| format!("EnvironmentFiles={}{REQUIRED_MARK}", file.display())));
         // The first value of a property counts.
         lines.push(self.0.clone());
         Self(lines.join("\n"))
@@ -174,20 +177,19 @@ impl UnitState {
     }
 
     /// Returns the units of a dependency. A name with a backslash is printed in quotes.
-    fn units(&self, key: &'static str) -> impl Iterator<Item = String> {
+    fn dependency_names(&self, key: &'static str) -> impl Iterator<Item = String> {
         self.value(key).split_whitespace().map(|name| name.trim_matches('"').replace(r"\\", r"\"))
     }
 
-    fn lists(&self, key: &'static str, other: &Self) -> bool {
-        self.units(key).any(|name| name == other.name())
+    fn has_dependency(&self, key: &'static str, other: &Self) -> bool {
+        self.dependency_names(key).any(|name| name == other.name())
     }
 
     /// Returns the units of these dependencies that are not active.
-    fn inactive(&self, keys: &[&'static str]) -> Vec<Self> {
-        let names: Vec<String> = keys.iter().flat_map(|key| self.units(key)).collect();
-        let Some(text) = names.first().and_then(|_| show(STATE_PROPERTIES, &names)) else {
-            return Vec::new();
-        };
+    fn inactive_dependencies(&self, keys: &[&'static str]) -> Vec<Self> {
+        let names: Vec<String> = keys.iter().flat_map(|key| self.dependency_names(key)).collect();
+        let output = if names.is_empty() { None } else { systemctl_show(STATE_PROPERTIES, &names) };
+        let Some(text) = output else { return Vec::new() };
         let states = text.split("\n\n").map(|block| Self(block.to_owned()));
         states.filter(|state| !matches!(state.value("ActiveState"), "active" | "reloading")).collect()
     }
@@ -196,7 +198,7 @@ impl UnitState {
         self.value("Id")
     }
 
-    pub(crate) fn history(&self) -> Option<UnitHistory> {
+    pub(crate) fn read_history(&self) -> Option<UnitHistory> {
         UnitHistory::of(self.name())
     }
 
@@ -218,44 +220,44 @@ impl UnitState {
     }
 
     /// Returns each `EnvironmentFile=` that is required and does not exist.
-    pub(crate) fn missing_files(&self) -> BTreeSet<PathBuf> {
-        let required = self.values("EnvironmentFiles").filter_map(|line| line.strip_suffix(REQUIRED));
-        required.map(PathBuf::from).filter(|file| is_missing(Path::new("/"), file)).collect()
+    pub(crate) fn missing_environment_files(&self) -> BTreeSet<PathBuf> {
+        let required = self.values("EnvironmentFiles").filter_map(|line| line.strip_suffix(REQUIRED_MARK));
+        required.map(PathBuf::from).filter(|file| is_certainly_missing(Path::new("/"), file)).collect()
     }
 
     /// Returns an inactive service or mount that systemd starts before this unit, and that may create a missing
     /// `EnvironmentFile=`. Returns `None` if the last start failed with `Result=resources`, as it does without the
     /// file.
-    pub(crate) fn possible_provider(&self) -> Option<String> {
+    pub(crate) fn possible_file_creator(&self) -> Option<String> {
         if self.value("Result") == "resources" {
             return None;
         }
-        let first = self.inactive(&["Requires", "BindsTo", "Wants"]).into_iter().find(|other| {
+        let first = self.inactive_dependencies(&["Requires", "BindsTo", "Wants"]).into_iter().find(|other| {
             let can_write = matches!(other.name().rsplit('.').next(), Some("service" | "mount"));
-            can_write && other.value("LoadState") == "loaded" && self.lists("After", other)
+            can_write && other.value("LoadState") == "loaded" && self.has_dependency("After", other)
         });
         Some(first?.name().to_owned())
     }
 
     /// Returns the units that fail a start of this one, directly or through others.
     pub(crate) fn broken_dependencies(&self) -> Vec<(String, DependencyFault)> {
-        self.broken_except(&mut BTreeSet::from([self.name().to_owned()]))
+        self.broken_dependencies_except(&mut BTreeSet::from([self.name().to_owned()]))
     }
 
-    fn broken_except(&self, seen: &mut BTreeSet<String>) -> Vec<(String, DependencyFault)> {
+    fn broken_dependencies_except(&self, visited: &mut BTreeSet<String>) -> Vec<(String, DependencyFault)> {
         let mut broken = Vec::new();
-        for other in self.inactive(&["Requires", "BindsTo", "Requisite"]) {
+        for other in self.inactive_dependencies(&["Requires", "BindsTo", "Requisite"]) {
             let load_state = other.value("LoadState");
             // Without `After=`, a start does not wait for the other unit's result.
-            let matters = load_state != "loaded" || self.lists("After", &other);
-            if !matters || !seen.insert(other.name().to_owned()) {
+            let can_fail_start = load_state != "loaded" || self.has_dependency("After", &other);
+            if !can_fail_start || !visited.insert(other.name().to_owned()) {
                 continue;
             }
             let fault = match load_state {
                 "masked" => Some(DependencyFault::Masked),
-                "loaded" if self.lists("Requisite", &other) => Some(DependencyFault::NotStarted),
+                "loaded" if self.has_dependency("Requisite", &other) => Some(DependencyFault::NotStarted),
                 "loaded" => {
-                    broken.extend(other.broken_except(seen));
+                    broken.extend(other.broken_dependencies_except(visited));
                     other.start_fault()
                 }
                 _ => Some(DependencyFault::NotLoaded),
@@ -268,7 +270,7 @@ impl UnitState {
     /// Returns whether this unit's start has failed, by its journal and its state. The failed state alone proves
     /// little, because a JVM exits with 143 at each regular stop.
     fn start_fault(&self) -> Option<DependencyFault> {
-        match (self.history().map(|history| history.has_start_failed), self.is_failed()) {
+        match (self.read_history().map(|history| history.has_start_failed), self.is_failed()) {
             (Some(true), true) => Some(DependencyFault::Failed),
             (Some(true), false) => Some(DependencyFault::MayFail),
             (None, true) if self.value("ExecMainStatus") != "143" => Some(DependencyFault::MayFail),
@@ -276,34 +278,33 @@ impl UnitState {
         }
     }
 
-    fn fills_start_limit(&self, starts: usize) -> bool {
+    fn reaches_start_limit(&self, starts: usize) -> bool {
         self.value("StartLimitBurst").parse().is_ok_and(|burst: usize| (1..=starts).contains(&burst))
     }
 
-    /// Checks whether a start at this time still counts for the start limit.
-    pub(crate) fn is_in_limit_interval(&self, at: Timestamp) -> bool {
+    pub(crate) fn counts_for_start_limit(&self, at: Timestamp) -> bool {
         let interval = self.value("StartLimitIntervalUSec");
         let age_ms = jiff::Timestamp::now().as_millisecond().abs_diff(at.0);
         interval == "infinity" || span_ms(interval).is_some_and(|ms| age_ms <= ms)
     }
 
     /// Checks whether the start limit has refused the last start. After a crash loop, `Result=` names only the crash.
-    pub(crate) fn was_refused(&self, history: Option<&UnitHistory>) -> bool {
-        let is_shown = match history {
-            Some(history) => history.refused_at.is_some(),
-            None => self.fills_start_limit(self.value("NRestarts").parse().unwrap_or(0)),
+    pub(crate) fn was_start_refused(&self, history: Option<&UnitHistory>) -> bool {
+        let has_evidence = match history {
+            Some(history) => history.start_refused_at.is_some(),
+            None => self.reaches_start_limit(self.value("NRestarts").parse().unwrap_or(0)),
         };
-        self.is_failed() && (is_shown || self.value("Result").starts_with("start-limit"))
+        self.is_failed() && (has_evidence || self.value("Result").starts_with("start-limit"))
     }
 }
 
 /// Checks whether a start of `unit` may need `systemctl reset-failed`: the limit has refused one, or is used up.
 pub(crate) fn is_start_limit_hit(unit: &str) -> bool {
-    UnitState::of(unit).filter(UnitState::is_failed).is_some_and(|state| {
-        let history = state.history();
+    UnitState::query(unit).filter(UnitState::is_failed).is_some_and(|state| {
+        let history = state.read_history();
         let failures = history.iter().flat_map(|history| &history.failures);
-        let recent = failures.filter(|at| state.is_in_limit_interval(**at)).count();
-        state.was_refused(history.as_ref()) || state.fills_start_limit(recent)
+        let recent = failures.filter(|at| state.counts_for_start_limit(**at)).count();
+        state.was_start_refused(history.as_ref()) || state.reaches_start_limit(recent)
     })
 }
 
@@ -318,13 +319,13 @@ pub(crate) enum TimedPhase {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct UnitTimeout {
     pub(crate) phase: TimedPhase,
-    pub(crate) began: Timestamp,
-    pub(crate) at: Timestamp,
+    pub(crate) began_at: Timestamp,
+    pub(crate) expired_at: Timestamp,
 }
 
 impl UnitTimeout {
     pub(crate) fn waited_ms(self) -> u64 {
-        self.at.0.abs_diff(self.began.0)
+        self.expired_at.0.abs_diff(self.began_at.0)
     }
 }
 
@@ -334,9 +335,10 @@ pub(crate) struct UnitHistory {
     /// The timeout that ended the last run.
     pub(crate) timeout: Option<UnitTimeout>,
     /// When the start limit refused a start, if none has begun since.
-    pub(crate) refused_at: Option<Timestamp>,
+    pub(crate) start_refused_at: Option<Timestamp>,
     /// Whether the last start failed for another reason than a dependency.
     has_start_failed: bool,
+    /// When the unit entered the failed state.
     failures: Vec<Timestamp>,
 }
 
@@ -344,41 +346,42 @@ impl UnitHistory {
     /// Returns `None` if the journal has nothing about `unit`, or is hidden from this user.
     fn of(unit: &str) -> Option<Self> {
         // No process of the unit can forge `_PID`.
-        let entries = journal::entries(&["_PID=1", &format!("UNIT={unit}")]);
+        let entries = journal::read_entries(&["_PID=1", &format!("UNIT={unit}")]);
         let mut history = Self::default();
-        let mut current = None;
+        // This is the phase that systemd is timing, and when it began.
+        let mut open_phase = None;
         for entry in &entries {
-            let at = time(entry)?;
-            let message = field(entry, "MESSAGE");
-            match field(entry, "MESSAGE_ID") {
+            let at = entry_time(entry)?;
+            let message = entry_field(entry, "MESSAGE");
+            match entry_field(entry, "MESSAGE_ID") {
                 STARTING_ID => {
-                    current = Some((TimedPhase::StartPre, at));
-                    history.refused_at = None;
+                    open_phase = Some((TimedPhase::StartPre, at));
+                    history.start_refused_at = None;
                 }
                 STARTED_ID => {
-                    current = None;
+                    open_phase = None;
                     history = Self { failures: history.failures, ..Self::default() };
                 }
-                STOPPING_ID => current = Some((TimedPhase::Stop, at)),
-                START_FAILED_ID => history.has_start_failed = field(entry, "JOB_RESULT") != "dependency",
+                STOPPING_ID => open_phase = Some((TimedPhase::Stop, at)),
+                START_FAILED_ID => history.has_start_failed = entry_field(entry, "JOB_RESULT") != "dependency",
                 UNIT_FAILED_ID => {
                     history.failures.push(at);
                     // This phase ended without a timeout, so an earlier timeout no longer explains the failure.
-                    if current.take().is_some() {
+                    if open_phase.take().is_some() {
                         history.timeout = None;
                     }
                 }
                 // The remaining messages have no id.
-                _ if message.contains("request repeated too quickly") => history.refused_at = Some(at),
+                _ if message.contains("request repeated too quickly") => history.start_refused_at = Some(at),
                 // After `ExecStop=`, the timeout begins again.
-                _ if message.contains("Stopping timed out") => current = Some((TimedPhase::Stop, at)),
+                _ if message.contains("Stopping timed out") => open_phase = Some((TimedPhase::Stop, at)),
                 _ => {
-                    let ended = current.take_if(|(phase, _)| match phase {
+                    let ended = open_phase.take_if(|(phase, _)| match phase {
                         TimedPhase::StartPre => message.contains("-pre operation timed out"),
                         TimedPhase::Stop => message.contains("timed out. Killing"),
                     });
-                    if let Some((phase, began)) = ended {
-                        history.timeout = Some(UnitTimeout { phase, began, at });
+                    if let Some((phase, began_at)) = ended {
+                        history.timeout = Some(UnitTimeout { phase, began_at, expired_at: at });
                     }
                 }
             }
@@ -404,7 +407,7 @@ mod tests {
         std::fs::write(dir.join("kafka.service.d/10.conf"), "[Service]\n# TimeoutStartSec=1\nTimeoutStartSec=15min\n")
             .unwrap();
         let limits = unit_limits(tmp.path(), "kafka.service");
-        assert_eq!(limits.deadline(), Some((900_000, "TimeoutStartSec")));
+        assert_eq!(limits.startup_deadline(), Some((900_000, "TimeoutStartSec")));
         assert_eq!((limits.burst, limits.burst_ms), (Some(3), Some(3_600_000)));
         assert_eq!(limits.stop_ms, Some(90_000));
     }
@@ -413,10 +416,10 @@ mod tests {
     fn a_simple_unit_has_no_start_deadline() {
         let mut limits = UnitLimits::default();
         for (key, value) in [("Type", "simple"), ("TimeoutStartUSec", "1min 30s")] {
-            limits.take(key, value);
+            limits.set(key, value);
         }
-        assert_eq!(limits.deadline(), None);
-        limits.take("RuntimeMaxUSec", "1h");
-        assert_eq!(limits.deadline(), Some((3_600_000, "RuntimeMaxSec")));
+        assert_eq!(limits.startup_deadline(), None);
+        limits.set("RuntimeMaxUSec", "1h");
+        assert_eq!(limits.startup_deadline(), Some((3_600_000, "RuntimeMaxSec")));
     }
 }

@@ -7,17 +7,17 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::files::{self, UnitDirs, UnitFiles, read_text};
-use super::service::Service;
+use super::files::{self, UnitDirs, UnitFiles, read_small_text};
+use super::service::UnitService;
 use super::syntax::split_words;
-use crate::observe::open_under;
+use crate::observe::path_under_root;
 
 /// The seconds after which `docker stop` kills a container that sets no timeout.
 const DEFAULT_STOP_SECONDS: u64 = 10;
 
 /// What a unit's commands can name a container by.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub(crate) struct ContainerName {
+pub(crate) struct ContainerIdentity {
     pub(crate) name: String,
     pub(crate) image: String,
     /// The directory and the files of its Compose project.
@@ -31,18 +31,16 @@ pub(crate) struct ContainerUnit {
     pub(crate) name: String,
     /// Whether systemd counts the unit as started, or `None` if systemd does not run.
     pub(crate) is_active: Option<bool>,
-    /// Whether the unit runs the container's whole Compose project.
-    pub(crate) runs_project: bool,
-    /// Whether the unit stays active after the container has ended.
+    pub(crate) runs_compose_project: bool,
+    /// Whether the unit can stay active after the container has ended: it has `RemainAfterExit` or runs Compose.
     pub(crate) outlasts_container: bool,
-    /// Its calls of Docker that concern the container.
-    calls: Vec<Call>,
+    calls: Vec<EngineCall>,
 }
 
 /// The arguments of one call of `docker` or `docker-compose`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-struct Call {
+struct EngineCall {
     is_compose: bool,
     /// Whether the unit makes the call when it is stopped.
     is_at_stop: bool,
@@ -53,8 +51,8 @@ struct Call {
 
 impl ContainerUnit {
     /// Returns the unit under `root` that starts `container`. Of several, it is the active one or else the enabled one.
-    pub(crate) fn of(root: &Path, container: &ContainerName) -> Option<Self> {
-        let dirs = UnitDirs::listed(root);
+    pub(crate) fn find(root: &Path, container: &ContainerIdentity) -> Option<Self> {
+        let dirs = UnitDirs::list(root);
         let names = files::service_names(root).into_iter();
         let mut units: Vec<Self> = names.filter_map(|name| Self::read(root, &dirs, name, container)).collect();
         if units.len() > 1 && units.iter().any(|unit| unit.is_active == Some(true)) {
@@ -65,38 +63,47 @@ impl ContainerUnit {
         if units.len() == 1 { units.pop() } else { None }
     }
 
-    fn read(root: &Path, dirs: &UnitDirs, name: String, container: &ContainerName) -> Option<Self> {
+    /// Reads the unit `name`. Returns `None` unless one of its commands starts `container`.
+    fn read(root: &Path, dirs: &UnitDirs, name: String, container: &ContainerIdentity) -> Option<Self> {
         let files = UnitFiles::read_in(dirs, &name);
         // The environment files and scripts of other services are not read.
-        let may_run =
+        let is_relevant =
             |text: &str| ["docker", "podman", "kafka", &container.name].iter().any(|word| text.contains(word));
-        if !may_run(&name) && !files.assignments.iter().any(|assignment| may_run(&assignment.value)) {
+        if !is_relevant(&name) && !files.assignments.iter().any(|assignment| is_relevant(&assignment.value)) {
             return None;
         }
-        let mut lines: Vec<(String, String)> = Vec::new();
-        let mut remains = false;
+        let mut commands: Vec<(String, String)> = Vec::new();
+        let mut stays_active = false;
         for assignment in &files.assignments {
             match assignment.key.as_str() {
-                "RemainAfterExit" => remains = ["yes", "true", "on", "1"].contains(&assignment.value.as_str()),
+                "RemainAfterExit" => stays_active = ["yes", "true", "on", "1"].contains(&assignment.value.as_str()),
                 // An empty assignment resets the setting.
-                key if assignment.value.is_empty() => lines.retain(|line| line.0 != key),
-                key if key.starts_with("ExecSt") => lines.push((key.to_owned(), assignment.value.clone())),
+                key if assignment.value.is_empty() => commands.retain(|(setting, _)| setting != key),
+                key if key.starts_with("ExecSt") => commands.push((key.to_owned(), assignment.value.clone())),
                 _ => {}
             }
         }
-        let service = Service::of(root, files);
-        let calls = lines.iter().flat_map(|(key, line)| calls_of(root, &service, line, key.starts_with("ExecStop")));
+        let service = UnitService::from_files(root, files);
+        let calls =
+            commands.iter().flat_map(|(key, line)| engine_calls_in(root, &service, line, key.starts_with("ExecStop")));
+        // systemd keeps a link here for each unit that is started.
         let states = root.join("run/systemd/units");
         let is_active = states.is_dir().then(|| states.join(format!("invocation:{name}")).symlink_metadata().is_ok());
-        let calls: Vec<Call> = calls.filter(|call| call.concerns(container, is_active == Some(true))).collect();
-        let starts = |call: &&Call| !call.is_at_stop && call.has_any(&["run", "start", "up"]);
-        let runs_project = calls.iter().find(starts)?.is_compose;
-        Some(Self { name, is_active, runs_project, outlasts_container: remains || runs_project, calls })
+        let calls: Vec<EngineCall> = calls.filter(|call| call.concerns(container, is_active == Some(true))).collect();
+        let starts = |call: &&EngineCall| !call.is_at_stop && call.has_any(&["run", "start", "up"]);
+        let runs_compose_project = calls.iter().find(starts)?.is_compose;
+        Some(Self {
+            name,
+            is_active,
+            runs_compose_project,
+            outlasts_container: stays_active || runs_compose_project,
+            calls,
+        })
     }
 
     /// Checks whether a stop and a start of the unit replace the container by a new one.
     pub(crate) fn removes_container(&self) -> bool {
-        let removes = |call: &Call| {
+        let removes = |call: &EngineCall| {
             call.has_any(&["rm", "down", "--force-recreate", "--replace"]) && !call.has_any(&["volume", "image"])
         };
         self.prunes_containers() || self.calls.iter().any(removes)
@@ -109,28 +116,30 @@ impl ContainerUnit {
 
     /// Checks whether the unit's commands delete the container's `volume`, once no container has it.
     pub(crate) fn removes_volume(&self, volume: &str, is_anonymous: bool) -> bool {
-        let has_option = |call: &Call| call.has_any(&["-v", "-fv", "-vf", "--volumes"]);
+        let removes_volumes = |call: &EngineCall| call.has_any(&["-v", "-fv", "-vf", "--volumes"]);
         self.calls.iter().any(|call| match call.verb() {
-            Some("down") => has_option(call),
+            Some("down") => removes_volumes(call),
             Some("rm") if call.has_any(&["volume"]) => call.may_name(volume),
-            Some("rm") => is_anonymous && has_option(call),
+            Some("rm") => is_anonymous && removes_volumes(call),
             // Before release 23, Docker prunes named volumes too.
-            Some("prune") => has_option(call) || call.has_any(&["volume"]),
+            Some("prune") => removes_volumes(call) || call.has_any(&["volume"]),
             _ => false,
         })
     }
 
     /// Checks whether the unit mounts `volume` by its name.
-    pub(crate) fn mounts(&self, volume: &str) -> bool {
+    pub(crate) fn mounts_volume(&self, volume: &str) -> bool {
         self.calls.iter().any(|call| call.has_any(&["run"]) && call.words.iter().any(|word| word.contains(volume)))
     }
 
-    /// Returns the seconds after which a stop of the unit kills the container, if it calls Docker for that. `own` is the
-    /// container's timeout.
-    pub(crate) fn stop_seconds(&self, own: Option<u64>) -> Option<u64> {
+    /// Returns the seconds after which a stop of the unit kills the container, if it calls Docker for that.
+    pub(crate) fn stop_timeout_seconds(&self, container_timeout: Option<u64>) -> Option<u64> {
         let call = self.calls.iter().find(|call| call.is_at_stop && call.has_any(&["stop", "down"]))?;
-        let given = call.values_of(&["-t", "--time", "--timeout"]).next().map(|seconds| seconds.parse().ok());
-        given.unwrap_or(own.or(Some(DEFAULT_STOP_SECONDS)))
+        match call.values_of(&["-t", "--time", "--timeout"]).next() {
+            // -1 means no timeout, and does not parse.
+            Some(seconds) => seconds.parse().ok(),
+            None => Some(container_timeout.unwrap_or(DEFAULT_STOP_SECONDS)),
+        }
     }
 }
 
@@ -138,7 +147,7 @@ fn is_verb(word: &str) -> bool {
     ["run", "create", "start", "up", "exec", "stop", "down", "rm", "prune"].contains(&word)
 }
 
-impl Call {
+impl EngineCall {
     fn verb(&self) -> Option<&str> {
         self.words.iter().map(String::as_str).find(|word| is_verb(word))
     }
@@ -155,15 +164,12 @@ impl Call {
     }
 
     fn values_of(&self, options: &'static [&str]) -> impl Iterator<Item = &str> {
-        self.words
-            .iter()
-            .zip(self.words.iter().skip(1))
-            .filter(|pair| options.contains(&pair.0.as_str()))
-            .map(|pair| &**pair.1)
+        let pairs = self.words.iter().zip(self.words.iter().skip(1));
+        pairs.filter(|(option, _)| options.contains(&option.as_str())).map(|(_, value)| value.as_str())
     }
 
     /// Checks whether this call may affect `container`, by its Compose project, its name or its image.
-    fn concerns(&self, container: &ContainerName, is_unit_active: bool) -> bool {
+    fn concerns(&self, container: &ContainerIdentity, is_unit_active: bool) -> bool {
         if self.is_compose {
             // After the verb, `-f` means something else.
             let options = self.words.iter().take_while(|word| !is_verb(word)).cloned().collect();
@@ -174,7 +180,7 @@ impl Call {
             return paths.iter().any(|path| container.project_paths.contains(path));
         }
         match self.verb() {
-            // Docker invents the name of a container that is given none.
+            // Without `--name`, only the image can match. That is weak evidence, so the unit must also be active.
             Some("run" | "create") => (self.values_of(&["--name"]).next())
                 .map_or(is_unit_active && self.has_any(&[&container.image]), |name| name == container.name),
             Some("exec") | None => false,
@@ -185,23 +191,28 @@ impl Call {
     }
 }
 
-/// Returns the calls of Docker in an `Exec` line, in its `sh -c`, and in the script that it runs.
-fn calls_of(root: &Path, service: &Service, line: &str, is_at_stop: bool) -> Vec<Call> {
-    let words = service.words(line);
+/// Returns the shell code of an `Exec` line: the script that it runs, the argument of its `sh -c`, or else its words.
+fn shell_code(root: &Path, words: &[String]) -> String {
+    // This matches `sh` and `bash`, but not a script such as `start.sh`.
     let is_shell = words.first().is_some_and(|program| program.ends_with("sh") && !program.contains('.'));
     let script = words.iter().skip(is_shell.into()).find(|word| !word.starts_with('-')).cloned().unwrap_or_default();
-    let text = match read_text(&open_under(root, Path::new(&script))) {
+    match read_small_text(&path_under_root(root, Path::new(&script))) {
         Ok(text) if is_shell || text.starts_with("#!") => text,
         _ if is_shell => script,
-        _ => crate::terms::shell::join(&words),
-    };
-    let mut shell = Service { environment: service.environment.clone(), ..Service::default() };
+        _ => crate::terms::shell::join(words),
+    }
+}
+
+/// Returns the calls of Docker that an `Exec` line makes. It follows `cd` and simple assignments, and no other syntax.
+fn engine_calls_in(root: &Path, service: &UnitService, line: &str, is_at_stop: bool) -> Vec<EngineCall> {
+    let text = shell_code(root, &service.expand_exec_line(line)).replace("\\\n", " ");
+    // This `UnitService` only holds and expands the shell's variables.
+    let mut shell = UnitService { environment: service.environment.clone(), ..UnitService::default() };
     let mut cwd = service.working_directory.clone().unwrap_or_else(|| "/".into());
     let mut calls = Vec::new();
-    let text = text.replace("\\\n", " ");
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     for command in lines.flat_map(|line| line.split([';', '&', '|'])) {
-        let words: Vec<String> = split_words(command).iter().map(|word| shell.expand(word)).collect();
+        let words: Vec<String> = split_words(command).iter().map(|word| shell.expand_variables(word)).collect();
         let program = words.iter().position(|word| {
             matches!(word.rsplit('/').next(), Some("docker" | "docker-compose" | "podman" | "podman-compose"))
                 && !word.contains('=')
@@ -214,12 +225,12 @@ fn calls_of(root: &Path, service: &Service, line: &str, is_at_stop: bool) -> Vec
                     _ => vec![word.as_str()],
                 });
                 let words = arguments.map(str::to_owned).collect();
-                calls.push(Call { is_compose, is_at_stop, words, cwd: cwd.clone() });
+                calls.push(EngineCall { is_compose, is_at_stop, words, cwd: cwd.clone() });
             }
             (None, [cd, dir]) if cd == "cd" => cwd.push(dir),
             (None, [.., last]) => {
                 if let Some((name, value)) = last.split_once('=') {
-                    shell.set(name, value, None);
+                    shell.set_variable(name, value, None);
                 }
             }
             (None, []) => {}
@@ -245,9 +256,9 @@ mod tests {
             std::fs::write(file, text).unwrap();
         }
         let project_paths = vec!["/srv/k".into(), "/srv/k/compose.yaml".into()];
-        ContainerUnit::of(
+        ContainerUnit::find(
             root.path(),
-            &ContainerName { name: "kafka".into(), image: "apache/kafka".into(), project_paths },
+            &ContainerIdentity { name: "kafka".into(), image: "apache/kafka".into(), project_paths },
         )
     }
 
@@ -312,7 +323,7 @@ mod tests {
             ("docker stop -t -1 kafka", None, None),
         ] {
             let unit = unit_of(&format!("ExecStart=docker start -a kafka\nExecStop={stop}"), "").unwrap();
-            assert_eq!(unit.stop_seconds(own), seconds, "{stop}");
+            assert_eq!(unit.stop_timeout_seconds(own), seconds, "{stop}");
         }
     }
 }

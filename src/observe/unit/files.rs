@@ -17,8 +17,6 @@ pub(in crate::observe) const UNIT_DIRS: [&str; 6] = [
     "lib/systemd/system",
 ];
 const SUFFIX: &str = ".service";
-/// The largest unit file or environment file that is read, in bytes.
-const MAX_FILE_LEN: u64 = crate::terms::limits::UNIT_FILE.bytes();
 
 /// One `KEY=VALUE` of a unit file or a drop-in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +31,7 @@ pub(crate) struct UnitAssignment {
 
 impl UnitAssignment {
     /// Describes the location, as in `KEY= in FILE line N`.
-    pub(crate) fn source(&self) -> String {
+    pub(crate) fn location_text(&self) -> String {
         format!("{}= in {} line {}", self.key, self.file.display(), self.line)
     }
 }
@@ -42,10 +40,12 @@ impl UnitAssignment {
 pub(super) fn service_names(root: &Path) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for dir in UNIT_DIRS {
-        for (name, path) in list(&root.join(dir), "") {
+        for (name, path) in list_by_suffix(&root.join(dir), "") {
             // An instance has no file of its own. It is enabled by a link, or configured by a drop-in.
             match name.rsplit_once('.') {
-                Some((_, "wants" | "requires")) => names.extend(list(&path, SUFFIX).into_iter().map(|(name, _)| name)),
+                Some((_, "wants" | "requires")) => {
+                    names.extend(list_by_suffix(&path, SUFFIX).into_iter().map(|(name, _)| name));
+                }
                 Some((unit, "d")) => names.extend([unit.to_owned()]),
                 _ => names.extend([name]),
             }
@@ -57,17 +57,17 @@ pub(super) fn service_names(root: &Path) -> BTreeSet<String> {
 
 /// Checks whether a target wants or requires `unit`.
 pub(super) fn is_enabled(root: &Path, unit: &str) -> bool {
-    let dirs = UNIT_DIRS.iter().flat_map(|dir| list(&root.join(dir), ""));
+    let dirs = UNIT_DIRS.iter().flat_map(|dir| list_by_suffix(&root.join(dir), ""));
     dirs.filter(|(name, _)| matches!(name.rsplit_once('.'), Some((_, "wants" | "requires"))))
         .any(|(_, dir)| dir.join(unit).symlink_metadata().is_ok())
 }
 
-/// The unit directories, each with its names if they are known.
+/// The unit directories, each with the names of its entries. Without the names, every path in it has to be tried.
 pub(super) struct UnitDirs([(PathBuf, Option<BTreeSet<OsString>>); UNIT_DIRS.len()]);
 
 impl UnitDirs {
     /// Lists each directory once. Trying every path of every unit would take thousands of system calls.
-    pub(super) fn listed(root: &Path) -> Self {
+    pub(super) fn list(root: &Path) -> Self {
         Self(UNIT_DIRS.map(|dir| {
             let dir = root.join(dir);
             // With the dot, a directory that can be listed but not entered fails too.
@@ -80,16 +80,15 @@ impl UnitDirs {
     }
 
     /// Returns the paths with these names that may exist, highest directory first.
-    fn paths(&self, names: &[String]) -> impl Iterator<Item = PathBuf> {
-        self.0.iter().flat_map(move |(dir, known)| {
+    fn candidate_paths(&self, names: &[String]) -> impl Iterator<Item = PathBuf> {
+        self.0.iter().flat_map(move |(dir, entries)| {
             let may_exist =
-                move |name: &&String| known.as_ref().is_none_or(|listed| listed.contains(OsStr::new(name.as_str())));
+                move |name: &&String| entries.as_ref().is_none_or(|listed| listed.contains(OsStr::new(name.as_str())));
             names.iter().filter(may_exist).map(move |name| dir.join(name))
         })
     }
 }
 
-/// The contents of a unit and its drop-ins.
 #[derive(Default)]
 pub(super) struct UnitFiles {
     /// The assignments, highest precedence last.
@@ -106,27 +105,28 @@ impl UnitFiles {
     pub(super) fn read_in(dirs: &UnitDirs, unit: &str) -> Self {
         let stem = unit.strip_suffix(SUFFIX).unwrap_or(unit);
         let (prefix, instance) = stem.split_once('@').unwrap_or((stem, ""));
+        // An instance such as `kafka@1.service` falls back to its template, `kafka@.service`.
         let mut names = vec![unit.to_owned()];
         if !instance.is_empty() {
             names.push(format!("{prefix}@{SUFFIX}"));
         }
         // A masked unit is skipped in favor of the file that it hides: operators mask a broker to keep it down.
-        let main = names
+        let unit_file = names
             .iter()
-            .flat_map(|name| dirs.paths(std::slice::from_ref(name)))
+            .flat_map(|name| dirs.candidate_paths(std::slice::from_ref(name)))
             .find(|file| fs::metadata(file).is_ok_and(|stat| stat.is_file() && stat.len() > 0));
-        let mut found = Self::default();
-        let drop_ins = drop_ins(dirs, names, prefix, &mut found.unreadable);
-        for file in main.into_iter().chain(drop_ins) {
-            let text = read_text(&file).unwrap_or_else(|error| {
+        let mut files = Self::default();
+        let drop_ins = drop_ins(dirs, names, prefix, &mut files.unreadable);
+        for file in unit_file.into_iter().chain(drop_ins) {
+            let text = read_small_text(&file).unwrap_or_else(|error| {
                 if error.kind() == io::ErrorKind::PermissionDenied {
-                    found.unreadable.push((file.clone(), error));
+                    files.unreadable.push((file.clone(), error));
                 }
                 String::new()
             });
             for (line, text) in logical_lines(&text) {
                 if let Some((key, value)) = text.split_once('=') {
-                    found.assignments.push(UnitAssignment {
+                    files.assignments.push(UnitAssignment {
                         key: key.trim().to_owned(),
                         value: with_specifiers(value.trim(), stem, prefix, instance),
                         file: file.clone(),
@@ -135,7 +135,7 @@ impl UnitFiles {
                 }
             }
         }
-        found
+        files
     }
 
     /// Checks whether every file is in a directory that belongs to packages.
@@ -146,7 +146,7 @@ impl UnitFiles {
 }
 
 /// Returns the assignments of a unit and its drop-ins, highest precedence last.
-pub(in crate::observe) fn assignments(root: &Path, unit: &str) -> Vec<UnitAssignment> {
+pub(in crate::observe) fn unit_assignments(root: &Path, unit: &str) -> Vec<UnitAssignment> {
     UnitFiles::read(root, unit).assignments
 }
 
@@ -163,10 +163,10 @@ fn drop_ins(
     let specific: Vec<String> = names.iter().map(|name| format!("{name}.d")).collect();
     let general = ["service.d".to_owned()];
     let mut files = BTreeMap::new();
-    for dir in dirs.paths(&specific).chain(dirs.paths(&general)) {
+    for dir in dirs.candidate_paths(&specific).chain(dirs.candidate_paths(&general)) {
         match fs::read_dir(&dir) {
             Ok(_) => {
-                for (name, path) in list(&dir, ".conf") {
+                for (name, path) in list_by_suffix(&dir, ".conf") {
                     files.entry(name).or_insert(path);
                 }
             }
@@ -180,21 +180,21 @@ fn drop_ins(
 /// Joins continuation lines and drops comments. Returns each line with its number.
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
-    let mut open: Option<(usize, String)> = None;
+    let mut continued: Option<(usize, String)> = None;
     for (index, line) in text.lines().map(str::trim).enumerate() {
         if line.starts_with(['#', ';']) {
             continue;
         }
-        let (number, mut joined) = open.take().unwrap_or((index + 1, String::new()));
+        let (number, mut joined) = continued.take().unwrap_or((index + 1, String::new()));
         joined.push_str(line.strip_suffix('\\').unwrap_or(line));
         if line.ends_with('\\') {
             joined.push(' ');
-            open = Some((number, joined));
+            continued = Some((number, joined));
         } else {
             lines.push((number, joined));
         }
     }
-    lines.extend(open);
+    lines.extend(continued);
     lines
 }
 
@@ -224,20 +224,20 @@ fn with_specifiers(value: &str, stem: &str, prefix: &str, instance: &str) -> Str
 }
 
 /// Reads a small regular file. Bytes that are not UTF-8 are replaced.
-pub(crate) fn read_text(path: &Path) -> io::Result<String> {
+pub(crate) fn read_small_text(path: &Path) -> io::Result<String> {
     let stat = fs::metadata(path)?;
     if !stat.is_file() {
         return Err(io::Error::other("not a regular file"));
     }
-    if stat.len() > MAX_FILE_LEN {
-        let limit = crate::terms::limits::UNIT_FILE;
+    let limit = crate::terms::limits::UNIT_FILE;
+    if stat.len() > limit.bytes() {
         return Err(io::Error::other(format!("larger than the limit of {limit}")));
     }
     Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
 }
 
 /// Lists the files of `dir` whose name ends in `suffix`, by name.
-pub(in crate::observe) fn list(dir: &Path, suffix: &str) -> Vec<(String, PathBuf)> {
+pub(in crate::observe) fn list_by_suffix(dir: &Path, suffix: &str) -> Vec<(String, PathBuf)> {
     let mut files: Vec<(String, PathBuf)> = fs::read_dir(dir)
         .into_iter()
         .flatten()
@@ -255,7 +255,7 @@ pub(in crate::observe) fn list(dir: &Path, suffix: &str) -> Vec<(String, PathBuf
 pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitAssignment> {
     // `TimeoutSec` sets the timeouts of both the start and the stop.
     let sets_key = |name: &str| name == key || (name == "TimeoutSec" && key == "TimeoutStopSec");
-    let last = assignments(root, unit).into_iter().rfind(|assignment| sets_key(&assignment.key))?;
+    let last = unit_assignments(root, unit).into_iter().rfind(|assignment| sets_key(&assignment.key))?;
     (!last.value.is_empty()).then_some(last)
 }
 
@@ -278,7 +278,7 @@ mod tests {
         let get = |key| unit_setting(tmp.path(), "k.service", key);
         let limit = get("LimitNOFILE").unwrap();
         assert_eq!((limit.value.as_str(), limit.line), ("1024:200000", 2));
-        assert!(limit.source().ends_with("k.service.d/a.conf line 2"));
+        assert!(limit.location_text().ends_with("k.service.d/a.conf line 2"));
         assert_eq!(get("User").unwrap().value, "kafka");
         assert_eq!(get("TimeoutStopSec"), None);
 

@@ -8,7 +8,7 @@ use crate::terms::shell;
 
 const RUNTIME_DIR: &str = "/run/systemd/system";
 const ADMIN_DIR: &str = "/etc/systemd/system";
-/// `systemctl mask --runtime` writes a link to [`RUNTIME_DIR`]. A unit file in these dirs hides the link or is in its way.
+/// A unit file in one of these dirs hides or blocks the link that `systemctl mask --runtime` puts in [`RUNTIME_DIR`].
 const UNMASKABLE_DIRS: [&str; 8] = [
     "/etc/systemd/system.control",
     "/run/systemd/system.control",
@@ -20,19 +20,18 @@ const UNMASKABLE_DIRS: [&str; 8] = [
     "/run/systemd/system.attached",
 ];
 /// The drop-in that makes every start fail, as the format of `printf`. A drop-in applies wherever the unit file is.
-const ASSERTION: &str = r"[Unit]\nAssertPathExists=!/\n";
+const FAILING_DROP_IN: &str = r"[Unit]\nAssertPathExists=!/\n";
 
 /// Shell commands for one unit on this host. A hold ends with the next reboot.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct UnitCommands {
-    /// Stops the unit, and keeps it from starting.
-    pub(crate) hold: String,
-    /// Undoes `hold`.
+pub(crate) struct UnitHoldCommands {
+    pub(crate) stop_and_hold: String,
+    /// Lets the unit start again.
     pub(crate) release: String,
 }
 
-impl UnitCommands {
-    pub(crate) fn of(unit: &str) -> Self {
+impl UnitHoldCommands {
+    pub(crate) fn for_unit(unit: &str) -> Self {
         let name = shell::quote(unit);
         let is_maskable = UNMASKABLE_DIRS
             .iter()
@@ -40,29 +39,29 @@ impl UnitCommands {
         let (prevent, release) = if is_maskable {
             (format!("systemctl mask --runtime {name}"), format!("systemctl unmask --runtime {name}"))
         } else {
-            let [dir, file] = drop_in(unit).map(shell::quote);
+            let [dir, file] = drop_in_paths(unit).map(shell::quote);
             (
-                format!("mkdir -p {dir} && printf '{ASSERTION}' > {file} && systemctl daemon-reload"),
+                format!("mkdir -p {dir} && printf '{FAILING_DROP_IN}' > {file} && systemctl daemon-reload"),
                 format!("rm -f {file} && systemctl daemon-reload"),
             )
         };
         Self {
-            // The stop comes first: a masked unit has lost its ExecStop= and its timeout. It also cancels a pending restart.
-            hold: format!("systemctl stop {name} && {prevent}"),
+            // Stop first, as a masked unit has no ExecStop= and no timeout. A stop also cancels a pending restart.
+            stop_and_hold: format!("systemctl stop {name} && {prevent}"),
             release,
         }
     }
 
-    /// Checks whether the drop-in of [`Self::hold`] keeps `unit` from starting. Its dependencies still start.
-    pub(crate) fn has_drop_in(unit: &str) -> bool {
-        let [_, file] = drop_in(unit);
+    /// Checks whether the drop-in of [`Self::stop_and_hold`] keeps `unit` from starting. Its dependencies still start.
+    pub(crate) fn is_held_by_drop_in(unit: &str) -> bool {
+        let [_, file] = drop_in_paths(unit);
         Path::new(&file).exists()
     }
 
     /// Returns the programs, with their arguments, that undo whatever holds `unit` now and then start it.
-    pub(crate) fn start(unit: &str) -> Vec<Vec<String>> {
-        let [_, file] = drop_in(unit);
-        let has_drop_in = Self::has_drop_in(unit);
+    pub(crate) fn release_and_start(unit: &str) -> Vec<Vec<String>> {
+        let [_, file] = drop_in_paths(unit);
+        let has_drop_in = Self::is_held_by_drop_in(unit);
         let calls = [
             (is_masked(ADMIN_DIR, unit), vec!["systemctl", "unmask", unit]),
             (is_masked(RUNTIME_DIR, unit), vec!["systemctl", "unmask", "--runtime", unit]),
@@ -81,6 +80,6 @@ fn is_masked(dir: &str, unit: &str) -> bool {
 }
 
 /// Returns the directory and the file of the drop-in that holds `unit`.
-fn drop_in(unit: &str) -> [String; 2] {
+fn drop_in_paths(unit: &str) -> [String; 2] {
     ["", "/krescue.conf"].map(|file| format!("{RUNTIME_DIR}/{unit}.d{file}"))
 }

@@ -11,12 +11,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::script::UnitEnvironment;
-use super::{Script, StartCommand};
+use super::{ScriptStarts, StartCommand};
 
-pub(crate) use container::{ContainerName, ContainerUnit};
-pub(crate) use files::read_text;
-pub(super) use files::{UNIT_DIRS, assignments, list};
-pub(super) use service::{Service, is_missing};
+pub(crate) use container::{ContainerIdentity, ContainerUnit};
+pub(crate) use files::read_small_text;
+pub(super) use files::{UNIT_DIRS, list_by_suffix, unit_assignments};
+pub(super) use service::{UnitService, is_certainly_missing};
 
 /// The usual locations of a broker's configuration, most likely first.
 pub(crate) const USUAL_CONFIGS: [&str; 11] = [
@@ -34,7 +34,7 @@ pub(crate) const USUAL_CONFIGS: [&str; 11] = [
 ];
 
 /// A unit that starts a broker, or that may do so in a file which cannot be read.
-pub(crate) struct UnitStart {
+pub(crate) struct BrokerUnit {
     pub(crate) name: String,
     /// The start commands of `ExecStart=` and the scripts that it runs.
     pub(crate) commands: Vec<StartCommand>,
@@ -45,25 +45,25 @@ pub(crate) struct UnitStart {
     /// The words of `BindPaths=`.
     pub(crate) bind_paths: Vec<String>,
     /// Whether the unit is disabled and exactly as a package installed it.
-    pub(crate) is_untouched: bool,
+    pub(crate) is_unused_package_unit: bool,
 }
 
 /// Finds the units under `root` that start a broker or may do so, sorted by name. `root` is `/`, except in tests.
-pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
+pub(crate) fn find_broker_units(root: &Path) -> Vec<BrokerUnit> {
     let names = files::service_names(root).into_iter();
-    let dirs = files::UnitDirs::listed(root);
-    names.filter_map(|name| unit(root, &dirs, name)).collect()
+    let dirs = files::UnitDirs::list(root);
+    names.filter_map(|name| read_unit_start(root, &dirs, name)).collect()
 }
 
 /// Returns the unit of this name, if it mentions Kafka and its command starts a broker or cannot be read.
-fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> {
+fn read_unit_start(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<BrokerUnit> {
     let files = files::UnitFiles::read_in(dirs, &name);
     // The environment files of other services hold their secrets, and are not read.
     let names_kafka = |text: &str| text.to_ascii_lowercase().contains("kafka");
     if !names_kafka(&name) && !files.assignments.iter().any(|assignment| names_kafka(&assignment.value)) {
         return None;
     }
-    let is_untouched = files.is_packaged(root) && !files::is_enabled(root, &name);
+    let is_unused_package_unit = files.is_packaged(root) && !files::is_enabled(root, &name);
     let values = |keys: &'static [&str]| {
         let found = files.assignments.iter().filter(move |assignment| keys.contains(&assignment.key.as_str()));
         found.map(|assignment| assignment.value.as_str())
@@ -77,45 +77,51 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
         }
         bind_paths.extend(syntax::split_words(value));
     }
-    let mut service = Service::of(root, files);
+    let mut service = UnitService::from_files(root, files);
     let mut commands = Vec::new();
-    let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
+    let mut may_hide_start = service.exec_start.is_none() && !service.unreadable.is_empty();
     if let Some(exec_start) = &service.exec_start {
-        let words = service.words(&exec_start.value);
+        let words = service.expand_exec_line(&exec_start.value);
         let cwd = service.working_directory.clone();
         let variables: BTreeMap<String, String> =
             (service.environment.iter()).map(|(name, setting)| (name.clone(), setting.value.clone())).collect();
-        let preparations: Vec<_> = service.preparations.iter().map(|line| service.words(line)).collect();
+        let preparations: Vec<_> = service.exec_start_pre.iter().map(|line| service.expand_exec_line(line)).collect();
         let environment = UnitEnvironment {
-            preparations: &preparations,
+            exec_start_pre: &preparations,
             variables: &variables,
             is_complete: service.unreadable.is_empty(),
         };
-        let script = Script::of_command(root, &exec_start.file, &words, environment, cwd.as_deref());
-        commands = script.found;
+        let script = ScriptStarts::of_command(root, &exec_start.file, &words, environment, cwd.as_deref());
+        commands = script.commands;
         if commands.is_empty() {
             commands.extend(StartCommand::parse(root, &exec_start.file, &words, &variables, cwd.as_deref()));
         }
-        is_hidden = !script.unreadable.is_empty();
+        may_hide_start = !script.unreadable.is_empty();
         service.unreadable.extend(script.unreadable);
     }
+    let lacks_config =
+        |command: &StartCommand| command.config.as_ref().is_none_or(|file| is_certainly_missing(root, file));
     // A missing environment file may have named the configuration.
-    if commands.iter().any(|command| command.config.as_ref().is_none_or(|file| is_missing(root, file))) {
-        let missing = service.missing.drain(..);
+    if commands.iter().any(lacks_config) {
+        let missing = service.missing_environment_files.drain(..);
         service.unreadable.extend(missing.map(|file| (file, io::Error::from(nix::errno::Errno::ENOENT))));
     }
-    if service.is_uncertain() {
+    // An unreadable file may set a variable of the command, so no configuration path is certain.
+    if service.may_use_unread_variables() {
         for command in &mut commands {
             command.config = None;
         }
     }
-    (is_hidden || !commands.is_empty()).then_some(UnitStart {
+    if commands.is_empty() && !may_hide_start {
+        return None;
+    }
+    Some(BrokerUnit {
         name,
         commands,
         unreadable: service.unreadable,
         output_files,
         bind_paths,
-        is_untouched,
+        is_unused_package_unit,
     })
 }
 
@@ -124,15 +130,15 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::observe::{open_under, version_of_jar_dir};
+    use crate::observe::{path_under_root, version_of_jar_dir};
     use crate::terms::KafkaVersion;
 
     fn version(root: &Path, command: &StartCommand) -> KafkaVersion {
-        command.jar_dirs.iter().find_map(|dir| version_of_jar_dir(&open_under(root, dir))).unwrap().version
+        command.jar_dirs.iter().find_map(|dir| version_of_jar_dir(&path_under_root(root, dir))).unwrap().version
     }
 
     fn first_command(root: &Path) -> StartCommand {
-        unit_starts(root).remove(0).commands.remove(0)
+        find_broker_units(root).remove(0).commands.remove(0)
     }
 
     fn write(root: &Path, path: &str, text: &str) {
@@ -157,7 +163,7 @@ mod tests {
             "etc/systemd/system/second.service",
             "[Service]\nWorkingDirectory=/srv/k\nExecStart=/bin/sh -c 'bin/kafka-server-start.sh config/server.properties > log 2>&1'\n",
         );
-        let units = unit_starts(root);
+        let units = find_broker_units(root);
         assert_eq!(units.len(), 2);
         assert_eq!(units[0].name, "kafka.service");
         let command = &units[0].commands[0];
@@ -184,14 +190,14 @@ mod tests {
         write(root, "usr/share/java/kafka/kafka_2.13-7.9.0-ccs.jar", "");
         let command = first_command(root);
         assert_eq!(command.config.as_deref(), Some(Path::new("/srv/kafka/server.properties")));
-        assert!(command.file.ends_with("override.conf"));
+        assert!(command.defined_in.ends_with("override.conf"));
         assert_eq!(version(root, &command), KafkaVersion::new(3, 9, 0));
     }
 
     fn configs(root: &Path) -> Vec<String> {
-        let config = |unit: &UnitStart| unit.commands[0].config.clone().unwrap_or_default();
-        let line = |unit: &UnitStart| format!("{} {}", unit.name, config(unit).display());
-        unit_starts(root).iter().map(line).collect()
+        let config = |unit: &BrokerUnit| unit.commands[0].config.clone().unwrap_or_default();
+        let line = |unit: &BrokerUnit| format!("{} {}", unit.name, config(unit).display());
+        find_broker_units(root).iter().map(line).collect()
     }
 
     #[test]
@@ -271,7 +277,7 @@ mod tests {
         );
         fs::create_dir(root.join("etc/kafka.env")).unwrap();
         assert_eq!(first_command(root).config, None);
-        let (file, _) = unit_starts(root).remove(0).unreadable.remove(0);
+        let (file, _) = find_broker_units(root).remove(0).unreadable.remove(0);
         assert_eq!(file, Path::new("/etc/kafka.env"));
     }
 }

@@ -1,12 +1,13 @@
-//! The command and the environment of a service, by the rules of `systemd.service(5)` and `systemd.exec(5)`.
+//! The command and the environment of a service, by the rules of `systemd.service(5)` and `systemd.exec(5)`. Every path
+//! is opened under `root`, the root directory of the file system that has the unit.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::files::{UnitAssignment, UnitFiles, list, read_text};
-use super::syntax::{environment_file, split_words};
-use crate::observe::open_under;
+use super::files::{UnitAssignment, UnitFiles, list_by_suffix, read_small_text};
+use super::syntax::{parse_environment_file, split_words};
+use crate::observe::path_under_root;
 use crate::observe::script::is_script_option;
 use crate::observe::script::syntax::is_name_char;
 
@@ -18,61 +19,61 @@ pub(in crate::observe) struct Variable {
     pub(in crate::observe) file: Option<PathBuf>,
 }
 
-/// What a service runs.
 #[derive(Debug, Default)]
-pub(in crate::observe) struct Service {
+pub(in crate::observe) struct UnitService {
     /// The last `ExecStart=`.
     pub(super) exec_start: Option<UnitAssignment>,
-    /// The value of each `ExecStartPre=`.
-    pub(super) preparations: Vec<String>,
+    pub(super) exec_start_pre: Vec<String>,
     pub(super) working_directory: Option<PathBuf>,
     /// The required environment files that do not exist.
-    pub(in crate::observe) missing: Vec<PathBuf>,
+    pub(in crate::observe) missing_environment_files: Vec<PathBuf>,
     pub(in crate::observe) environment: BTreeMap<String, Variable>,
     /// The drop-ins and environment files that exist but cannot be read, each with the error.
     pub(in crate::observe) unreadable: Vec<(PathBuf, io::Error)>,
 }
 
-impl Service {
+impl UnitService {
     pub(in crate::observe) fn read(root: &Path, unit: &str) -> Self {
-        Self::of(root, UnitFiles::read(root, unit))
+        Self::from_files(root, UnitFiles::read(root, unit))
     }
 
     /// Applies the assignments of a unit, and reads its environment files.
-    pub(super) fn of(root: &Path, files: UnitFiles) -> Self {
+    pub(super) fn from_files(root: &Path, files: UnitFiles) -> Self {
         let mut service = Self { unreadable: files.unreadable, ..Self::default() };
-        let mut patterns = Vec::new();
+        let mut env_files = Vec::new();
         for assignment in files.assignments {
+            // A leading `-` tells systemd to ignore a failure or a missing file.
             let value = assignment.value.trim_start_matches('-');
+            let is_required = value == assignment.value;
             // An empty assignment resets the setting.
             match (assignment.key.as_str(), value.is_empty()) {
                 ("ExecStart", true) => service.exec_start = None,
                 ("ExecStart", false) => service.exec_start = Some(assignment.clone()),
-                ("ExecStartPre", true) => service.preparations.clear(),
-                ("ExecStartPre", false) => service.preparations.push(value.to_owned()),
+                ("ExecStartPre", true) => service.exec_start_pre.clear(),
+                ("ExecStartPre", false) => service.exec_start_pre.push(value.to_owned()),
                 ("WorkingDirectory", true) => service.working_directory = None,
                 ("WorkingDirectory", false) => service.working_directory = Some(value.into()),
                 ("Environment", true) => service.environment.clear(),
                 ("Environment", false) => {
                     for word in split_words(value) {
                         if let Some((name, value)) = word.split_once('=') {
-                            service.set(name, value, None);
+                            service.set_variable(name, value, None);
                         }
                     }
                 }
-                ("EnvironmentFile", true) => patterns.clear(),
-                ("EnvironmentFile", false) => patterns.push((PathBuf::from(value), value == assignment.value)),
+                ("EnvironmentFile", true) => env_files.clear(),
+                ("EnvironmentFile", false) => env_files.push((PathBuf::from(value), is_required)),
                 _ => {}
             }
         }
-        let missing = patterns.iter().filter(|(file, is_required)| *is_required && is_missing(root, file));
-        service.missing = missing.map(|pattern| pattern.0.clone()).collect();
+        let missing = env_files.iter().filter(|(file, is_required)| *is_required && is_certainly_missing(root, file));
+        service.missing_environment_files = missing.map(|(file, _)| file.clone()).collect();
         // The files override `Environment=`, wherever their lines are.
-        for file in patterns.iter().flat_map(|pattern| matching_files(root, &pattern.0)) {
-            match read_text(&open_under(root, &file)) {
+        for file in env_files.iter().flat_map(|(pattern, _)| matching_files(root, pattern)) {
+            match read_small_text(&path_under_root(root, &file)) {
                 Ok(text) => {
-                    for (name, value) in environment_file(&text) {
-                        service.set(&name, &value, Some(&file));
+                    for (name, value) in parse_environment_file(&text) {
+                        service.set_variable(&name, &value, Some(&file));
                     }
                 }
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -82,56 +83,60 @@ impl Service {
         service
     }
 
-    pub(super) fn set(&mut self, name: &str, value: &str, file: Option<&Path>) {
+    pub(super) fn set_variable(&mut self, name: &str, value: &str, file: Option<&Path>) {
         let variable = Variable { value: value.to_owned(), file: file.map(Path::to_owned) };
         self.environment.insert(name.to_owned(), variable);
     }
 
     /// Returns whether the command uses variables that an unreadable file may set.
-    pub(super) fn is_uncertain(&self) -> bool {
+    pub(super) fn may_use_unread_variables(&self) -> bool {
         let uses_variables = |assignment: &UnitAssignment| assignment.value.contains('$');
         !self.unreadable.is_empty() && self.exec_start.as_ref().is_some_and(uses_variables)
     }
 
-    /// Returns the words of the command with variables expanded. The script of a `sh -c` is split into words too.
-    pub(in crate::observe) fn command(&self) -> Vec<String> {
+    /// Returns the words of `ExecStart=`, to search them for an option such as `-Xmx`. The script of a `sh -c` is
+    /// expanded and split too, roughly as the shell would do it.
+    pub(in crate::observe) fn start_words(&self) -> Vec<String> {
         let line = self.exec_start.as_ref().map_or("", |assignment| assignment.value.as_str());
-        self.split(line, |script| {
-            let words = split_words(&self.expand(&script.replace("$$", "$"))).into_iter();
+        self.expand_line(line, |script| {
+            let words = split_words(&self.expand_variables(&script.replace("$$", "$"))).into_iter();
             words.map(|word| word.trim_end_matches(';').to_owned()).collect()
         })
     }
 
-    /// Returns the words as the program gets them. In the script of a `sh -c`, systemd replaces only `${NAME}` and `$$`.
-    pub(super) fn words(&self, line: &str) -> Vec<String> {
+    /// Returns the arguments that systemd passes to the program. The script of a `sh -c` stays one word, in which
+    /// systemd replaces only `${NAME}` and `$$`. A bare `$NAME` is left for the shell.
+    pub(super) fn expand_exec_line(&self, line: &str) -> Vec<String> {
         let expand = |part: &str| match part.rfind("${").map(|at| part.split_at(at)) {
-            Some((before, reference)) => before.to_owned() + &self.expand(reference),
+            Some((before, reference)) => before.to_owned() + &self.expand_variables(reference),
             None => part.to_owned(),
         };
-        self.split(line, |script| {
+        self.expand_line(line, |script| {
             let parts = script.split("$$").map(|part| part.split_inclusive('}').map(expand).collect());
             vec![parts.collect::<Vec<String>>().join("$")]
         })
     }
 
-    fn split(&self, line: &str, script: impl Fn(&str) -> Vec<String>) -> Vec<String> {
+    /// Splits an `Exec` line into expanded words. The script of a `sh -c` goes to `expand_script` instead.
+    fn expand_line(&self, line: &str, expand_script: impl Fn(&str) -> Vec<String>) -> Vec<String> {
         let mut words = Vec::new();
-        let mut is_script = false;
+        let mut follows_script_option = false;
         for word in split_words(line.trim_start_matches(['-', '@', ':', '+', '!'])) {
-            if is_script {
-                words.extend(script(&word));
+            if follows_script_option {
+                words.extend(expand_script(&word));
             } else if word.strip_prefix('$').is_some_and(is_name) {
-                words.extend(split_words(&self.expand(&word)));
+                // systemd splits the value of a bare `$NAME`, but not that of `${NAME}`.
+                words.extend(split_words(&self.expand_variables(&word)));
             } else {
-                words.push(self.expand(&word));
+                words.push(self.expand_variables(&word));
             }
-            is_script = is_script_option(&word);
+            follows_script_option = is_script_option(&word);
         }
         words
     }
 
     /// Replaces `$NAME`, `${NAME}` and `${NAME:-DEFAULT}`. A variable that is not set is empty.
-    pub(super) fn expand(&self, text: &str) -> String {
+    pub(super) fn expand_variables(&self, text: &str) -> String {
         let mut expanded = String::new();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {
@@ -158,16 +163,17 @@ fn is_name(text: &str) -> bool {
 }
 
 /// Checks whether it is certain that no file matches an `EnvironmentFile=`.
-pub(in crate::observe) fn is_missing(root: &Path, pattern: &Path) -> bool {
+pub(in crate::observe) fn is_certainly_missing(root: &Path, pattern: &Path) -> bool {
     let text = pattern.to_string_lossy();
     let (dir, name) = text.rsplit_once('/').unwrap_or_default();
-    if text.contains(['?', '[', '%']) || dir.contains('*') || name.matches('*').count() > 1 {
+    let is_unsupported = text.contains(['?', '[', '%']) || dir.contains('*') || name.matches('*').count() > 1;
+    if is_unsupported {
         return false;
     }
     if !name.contains('*') {
-        return open_under(root, pattern).try_exists().is_ok_and(|exists| !exists);
+        return path_under_root(root, pattern).try_exists().is_ok_and(|exists| !exists);
     }
-    match open_under(root, Path::new(dir)).read_dir() {
+    match path_under_root(root, Path::new(dir)).read_dir() {
         Ok(_) => matching_files(root, pattern).is_empty(),
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     }
@@ -179,7 +185,7 @@ fn matching_files(root: &Path, pattern: &Path) -> Vec<PathBuf> {
     let (Some(dir), Some((start, end))) = (pattern.parent(), name.and_then(|name| name.split_once('*'))) else {
         return vec![pattern.to_owned()];
     };
-    let files = list(&open_under(root, dir), end).into_iter();
+    let files = list_by_suffix(&path_under_root(root, dir), end).into_iter();
     files
         .filter(|(name, _)| name.starts_with(start) && !name.starts_with('.'))
         .map(|(name, _)| dir.join(name))

@@ -27,10 +27,10 @@ pub(in crate::observe) fn split_words(text: &str) -> Vec<String> {
 }
 
 /// Returns the assignments of an `EnvironmentFile=`. Values are literal: systemd expands no variables in them.
-pub(in crate::observe) fn environment_file(text: &str) -> Vec<(String, String)> {
+pub(in crate::observe) fn parse_environment_file(text: &str) -> Vec<(String, String)> {
     let text = text.replace("\r\n", "\n");
     let mut chars = text.chars().peekable();
-    let mut found = Vec::new();
+    let mut assignments = Vec::new();
     while let Some(first) = chars.find(|c| !c.is_whitespace()) {
         let is_comment = matches!(first, '#' | ';');
         let mut name = String::from(first);
@@ -38,10 +38,10 @@ pub(in crate::observe) fn environment_file(text: &str) -> Vec<(String, String)> 
             name.push(c);
         }
         if chars.next() == Some('=') {
-            found.push((name.trim_end().to_owned(), environment_value(&mut chars)));
+            assignments.push((name.trim_end().to_owned(), environment_value(&mut chars)));
         }
     }
-    found
+    assignments
 }
 
 /// Reads a value up to the end of its line. Quotes count only before unquoted text, and may span lines.
@@ -73,13 +73,13 @@ fn environment_value(chars: &mut Peekable<Chars<'_>>) -> String {
 
 /// Returns a span in ms, rounded down; `None` for no limit (`infinity`, 0) or invalid text.
 pub(in crate::observe) fn span_ms(span: &str) -> Option<u64> {
-    whole(parse_ms(span)?.min(1e15))
+    nonzero_floor(parse_ms(span)?.min(1e15))
 }
 
 /// Returns a span in seconds, rounded up; `None` for no limit (`infinity`, 0) or invalid text.
-pub fn seconds_of(span: &str) -> Option<u64> {
+pub fn span_seconds(span: &str) -> Option<u64> {
     let seconds = parse_ms(span)? / 1e3;
-    if seconds <= 1e12 { whole(seconds.ceil()) } else { None }
+    if seconds <= 1e12 { nonzero_floor(seconds.ceil()) } else { None }
 }
 
 /// Returns the sum of a span's parts, with or without blanks between them.
@@ -87,12 +87,12 @@ fn parse_ms(span: &str) -> Option<f64> {
     let mut sum = 0.0;
     let mut rest = span.trim();
     while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit() && c != '.');
-        let (number, after) = rest.split_at(digits.unwrap_or(rest.len()));
+        let number_end = rest.find(|c: char| !c.is_ascii_digit() && c != '.');
+        let (number, after) = rest.split_at(number_end.unwrap_or(rest.len()));
         let number: f64 = number.parse().ok()?;
         let after = after.trim_start();
-        let letters = after.find(|c: char| !c.is_ascii_alphabetic());
-        let (unit, after) = after.split_at(letters.unwrap_or(after.len()));
+        let unit_end = after.find(|c: char| !c.is_ascii_alphabetic());
+        let (unit, after) = after.split_at(unit_end.unwrap_or(after.len()));
         sum += number
             * match unit {
                 "us" | "usec" => 0.001,
@@ -110,14 +110,14 @@ fn parse_ms(span: &str) -> Option<f64> {
 }
 
 /// Rounds a non-negative number down. Returns `None` for 0, which means no limit to systemd.
-fn whole(number: f64) -> Option<u64> {
+fn nonzero_floor(number: f64) -> Option<u64> {
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
         reason = "a sum of parsed numbers without a sign; a cast of a larger one saturates"
     )]
-    let whole = number as u64;
-    (whole > 0).then_some(whole)
+    let floor = number as u64;
+    (floor > 0).then_some(floor)
 }
 
 #[cfg(test)]
@@ -131,7 +131,7 @@ mod tests {
         let expected =
             [("C", "one two"), ("D", "x \"y\"  z"), ("E", "a\\b\n$c"), ("F", "onetwo"), ("G", "it's"), ("H", "")];
         let expected = expected.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        assert_eq!(environment_file(text), expected);
+        assert_eq!(parse_environment_file(text), expected);
     }
 
     #[test]
@@ -146,7 +146,7 @@ mod tests {
             ("", None),
             ("5 parsecs", None),
         ] {
-            assert_eq!(seconds_of(text), seconds, "{text}");
+            assert_eq!(span_seconds(text), seconds, "{text}");
         }
     }
 
@@ -171,7 +171,7 @@ mod tests {
     fn both_take_parts_without_blanks_and_all_units() {
         assert_eq!(span_ms("1min30s"), Some(90_000));
         assert_eq!(span_ms("1001ms"), Some(1001));
-        assert_eq!(seconds_of("1500000us"), Some(2));
-        assert_eq!(seconds_of("1w"), Some(604_800));
+        assert_eq!(span_seconds("1500000us"), Some(2));
+        assert_eq!(span_seconds("1w"), Some(604_800));
     }
 }

@@ -15,7 +15,7 @@ use crate::present::transactions::{TransactionRow, TransactionState, idle_time};
 use crate::terms::{CommandLine, Offset, TopicPartition};
 
 /// Returns the advice that replaces a proposed abort, if the hanging transaction of `row` seems committed.
-pub(crate) fn export_first(context: &Context, row: &TransactionRow) -> Option<String> {
+pub(crate) fn advice_to_export_first(context: &Context, row: &TransactionRow) -> Option<String> {
     (row.state == TransactionState::Hanging && row.seems_committed).then(|| {
         format!(
             "The transaction seems committed, and an abort would discard its records. Save them first: `{}`. Then plan the abort: `{}`",
@@ -25,13 +25,12 @@ pub(crate) fn export_first(context: &Context, row: &TransactionRow) -> Option<St
     })
 }
 
-/// Plans the abort of the transaction that starts at `start_offset`.
 pub(super) async fn plan(
     client: &Client,
     partition: &TopicPartition,
     start_offset: Offset,
 ) -> Result<AdminChange, OpError> {
-    let (cluster_id, row) = hanging(client, partition, start_offset).await?;
+    let (cluster_id, row) = find_hanging(client, partition, start_offset).await?;
     let abort = TransactionAbort {
         partition: partition.clone(),
         start_offset,
@@ -39,6 +38,7 @@ pub(super) async fn plan(
         producer_epoch: row.producer_epoch,
     };
     let mut plan = AdminChange::lossless(cluster_id, AdminAction::AbortTransaction(abort));
+    // The default means that the amount is unknown.
     plan.loss = AdminLoss::default();
     let age = idle_time(row.last_timestamp, clock::now());
     plan.notes = vec![
@@ -51,8 +51,8 @@ pub(super) async fn plan(
 }
 
 /// Refuses unless the planned transaction is still open and still hangs.
-pub(super) async fn check(client: &Client, abort: &TransactionAbort) -> Result<(), OpError> {
-    let (_, row) = hanging(client, &abort.partition, abort.start_offset).await?;
+pub(super) async fn check_still_hanging(client: &Client, abort: &TransactionAbort) -> Result<(), OpError> {
+    let (_, row) = find_hanging(client, &abort.partition, abort.start_offset).await?;
     if (row.producer_id, row.producer_epoch) == (abort.producer_id, abort.producer_epoch) {
         return Ok(());
     }
@@ -62,7 +62,7 @@ pub(super) async fn check(client: &Client, abort: &TransactionAbort) -> Result<(
 }
 
 /// Returns the cluster id and the transaction at `start_offset`, or a refusal if it is not proved to hang.
-async fn hanging(
+async fn find_hanging(
     client: &Client,
     partition: &TopicPartition,
     start_offset: Offset,
@@ -76,8 +76,7 @@ async fn hanging(
         let text = format!("the transactions of {partition} are unknown: {why}");
         return Err(OpError::refused(text).hint("Nothing was changed."));
     }
-    let mut rows = report.rows.into_iter();
-    let Some(row) = rows.find(|row| row.start_offset == start_offset) else {
+    let Some(row) = report.rows.into_iter().find(|row| row.start_offset == start_offset) else {
         let text = format!("{partition} has no open transaction that starts at offset {start_offset}");
         return Err(OpError::refused(text)
             .hint(format!("Nothing was changed. List the open transactions with: {}", CommandLine::transactions())));
@@ -95,13 +94,13 @@ async fn hanging(
 /// Writes the abort marker, and reads back that the transaction has ended.
 pub(super) async fn send(client: &Client, abort: &TransactionAbort) -> Result<ApplyResult, ClientError> {
     let partition = &abort.partition;
-    let refused = |code: KafkaError| code.refusing(format!("reading the transactions of {partition}"));
+    let refused = |code: KafkaError| code.into_refusal(format!("reading the transactions of {partition}"));
     let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
     let leader = metadata.leader_of(partition).ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))?;
     let still_open = || async {
-        let all = client.open_transactions(leader, std::slice::from_ref(partition)).await?.remove(partition);
-        let all = all.unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
-        Ok::<_, ClientError>(all.map_err(refused)?.into_iter().find(|transaction| {
+        let answer = client.open_transactions(leader, std::slice::from_ref(partition)).await?.remove(partition);
+        let answer = answer.unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
+        Ok::<_, ClientError>(answer.map_err(refused)?.into_iter().find(|transaction| {
             (transaction.producer_id, transaction.producer_epoch, transaction.start_offset)
                 == (abort.producer_id, abort.producer_epoch, abort.start_offset)
         }))

@@ -4,22 +4,20 @@
 //! request ──► plan ──► store ──► review, confirm ──► gate ──► apply, audit
 //! ```
 //!
-//! A change that krescue proposes as a next step has passed the gate, and keeps to Kafka's rules.
-//!
 //! The *gate* checks a plan's preconditions. A *trial* makes a plan and asks the gate without storing anything, so that
-//! krescue suggests only commands that would work.
+//! krescue suggests only commands that would work. A *step* is such a suggestion: the command to run next.
 
 use serde_json::{Map, json};
 
 use super::commands::{client_options, krescue_command};
 use super::gate::{Gate, broken_rules};
 use super::plan::plan_request;
-use super::topic_limits::retained;
+use super::topic_limits::estimate_retained;
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{AdminStore, Confirmed};
-use crate::host::launch::entered;
+use crate::host::launch::entered_container;
 use crate::host::pod::Pod;
-use crate::host::pod::spec::STRIMZI_CLUSTER;
+use crate::host::pod::spec::STRIMZI_CLUSTER_LABEL;
 use crate::ops::cluster::HostBroker;
 use crate::ops::cluster::connection::LiveClient;
 use crate::ops::offline::{planning_options, writable_state_dir};
@@ -45,13 +43,14 @@ impl<'a> ClusterAdmin<'a> {
         Self { context, client, host: None }
     }
 
+    /// Returns the plan of `request`, with the figures and commands that its review shows.
     pub(crate) async fn plan(self, request: &AdminRequest) -> Result<AdminPlan, OpError> {
         let plan = self.draft(request).await?;
-        let mut all = Vec::new();
+        let mut estimates = Vec::new();
         for part in plan.parts() {
-            all.extend(retained(self.client, part).await);
+            estimates.extend(estimate_retained(self.client, part).await);
         }
-        Ok(AdminPlan { retained: all, operator_commands: topic_operator_commands(self.host, &plan), ..plan })
+        Ok(AdminPlan { retained: estimates, operator_commands: topic_operator_commands(self.host, &plan), ..plan })
     }
 
     /// Returns the plan without the figures that only its review needs.
@@ -59,9 +58,9 @@ impl<'a> ClusterAdmin<'a> {
         plan_request(self, &in_broker_paths(request)).await
     }
 
-    /// `words` are the arguments of the command that makes the plan again; `None` in the dashboard.
-    pub(crate) fn gate(self, plan: &'a AdminPlan, words: Option<&'a str>) -> Gate<'a> {
-        Gate { context: self.context, client: self.client, plan, words }
+    /// Returns the gate of `plan`. `arguments` are those of the command that makes the plan; `None` in the dashboard.
+    pub(crate) fn gate(self, plan: &'a AdminPlan, arguments: Option<&'a str>) -> Gate<'a> {
+        Gate { context: self.context, client: self.client, plan, command_arguments: arguments }
     }
 
     /// Returns the command of Kafka's own tools that makes the same change as `plan`.
@@ -80,15 +79,15 @@ impl<'a> ClusterAdmin<'a> {
     pub(crate) async fn passing_plan(self, request: &AdminRequest) -> Option<AdminPlan> {
         writable_state_dir(self.context)?;
         let plan = self.draft(request).await.ok()?;
-        let words = shell::join(request.arguments());
-        self.gate(&plan, Some(&words)).check(Confirmed::ByHash).await.ok()?;
+        let arguments = shell::join(request.arguments());
+        self.gate(&plan, Some(&arguments)).check(Confirmed::ByHash).await.ok()?;
         (!plan.changes_nothing()).then_some(plan)
     }
 
-    /// Works like [`Self::passing_plan`], for a request of krescue's own. It may break none of Kafka's rules.
+    /// Works like [`Self::passing_plan`], but also rejects topic settings that Kafka would ignore or not work with.
     async fn trial(self, request: &AdminRequest) -> Option<AdminPlan> {
         let plan = self.passing_plan(request).await?;
-        // The gate has checked the other actions.
+        // The gate lets the operator apply such settings. For all other actions, it has checked the rules.
         for part in plan.parts().iter().filter(|part| matches!(part.act, AdminAction::TopicConfigs { .. })) {
             if !broken_rules(self.client, part).await.is_empty() {
                 return None;
@@ -97,7 +96,7 @@ impl<'a> ClusterAdmin<'a> {
         Some(plan)
     }
 
-    /// Returns the step of `request` if it passes its trial.
+    /// Returns the step of `request` if it passes its trial. `code` names the step's problem in the JSON output.
     pub(crate) async fn propose(self, request: &AdminRequest, code: &str) -> Option<NextStep> {
         let plan = self.trial(request).await?;
         Some(change_step(self.context, &action_text(&plan), request.clone(), code))
@@ -106,7 +105,7 @@ impl<'a> ClusterAdmin<'a> {
 
 impl LiveClient {
     pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
-        ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
+        ClusterAdmin { context, client: &self.client, host: self.local_broker.as_ref() }
     }
 }
 
@@ -114,14 +113,14 @@ impl LiveClient {
 pub(crate) fn in_broker_paths(request: &AdminRequest) -> AdminRequest {
     let mut request = request.clone();
     if let AdminRequest::Move { to: Some(dir), .. } | AdminRequest::Cordon { dir, .. } = &mut request {
-        *dir = entered().as_seen_by_broker(dir.as_ref()).display().to_string();
+        *dir = entered_container().as_seen_by_broker(dir.as_ref()).display().to_string();
     }
     request
 }
 
-/// Stores a plan with its account, so that its hash can apply it. A read-only session stores nothing.
+/// Stores a plan with its list of lost records, so that its hash can apply it. A read-only session stores nothing.
 pub(crate) fn store_plan(context: &Context, plan: &AdminPlan) -> Result<(), OpError> {
-    if context.forbidden().is_some() {
+    if context.read_only_reason().is_some() {
         return Ok(());
     }
     Ok(AdminStore::new(&context.state_dir()?.value).save(plan)?)
@@ -132,12 +131,12 @@ pub(crate) fn find_plan(context: &Context, folder: AdminFolder, prefix: &str) ->
     Ok(AdminStore::new(&context.state_dir()?.value).find(prefix, folder)?)
 }
 
-/// Returns the error for a stored plan that does something other than the command with these `words`.
-pub(crate) fn other_command(context: &Context, plan: &AdminPlan, words: &str) -> OpError {
+/// Returns the error for a stored plan that does something other than the command with these `arguments`.
+pub(crate) fn other_command_error(context: &Context, plan: &AdminPlan, arguments: &str) -> OpError {
     let hash = short_hash(&plan.hash);
     let what = action_text(plan);
     OpError::usage(format!("plan {hash} belongs to a different command ({what})")).code(ErrorCode::PlanMismatch).hint(
-        format!("Nothing was changed. Show this command's own plan and hash: {}", krescue_command(context, words)),
+        format!("Nothing was changed. Show this command's own plan and hash: {}", krescue_command(context, arguments)),
     )
 }
 
@@ -168,8 +167,13 @@ pub(crate) async fn trial_plan(context: &Context, client: &Client, request: &Adm
     ClusterAdmin::new(context, client).trial(request).await
 }
 
-/// Works like [`trial_plan`], for the limits that have waited for a broker. Those of the operator may break a rule.
-pub(crate) async fn trial_of_pending(context: &Context, client: &Client, limits: &[PendingLimit]) -> Option<AdminPlan> {
+/// Works like [`trial_plan`], for retention limits that were chosen while the broker was down. If the operator chose
+/// all the values, and krescue none (`is_proposed`), passing the gate is enough.
+pub(crate) async fn trial_plan_of_limits(
+    context: &Context,
+    client: &Client,
+    limits: &[PendingLimit],
+) -> Option<AdminPlan> {
     let admin = ClusterAdmin::new(context, client);
     let request = PendingLimit::request(limits);
     if limits.iter().any(|limit| limit.is_proposed) {
@@ -180,8 +184,8 @@ pub(crate) async fn trial_of_pending(context: &Context, client: &Client, limits:
 
 /// Returns the commands that make the changes of `plan` in the `KafkaTopic` resources too, if Strimzi runs the broker.
 fn topic_operator_commands(host: Option<&HostBroker>, plan: &AdminPlan) -> Vec<String> {
-    let pod = Pod::of_session();
-    let has_label = pod.and_then(|pod| pod.read(|spec| spec.label(STRIMZI_CLUSTER).map(drop))).is_some();
+    let pod = Pod::current();
+    let has_label = pod.and_then(|pod| pod.with_spec(|spec| spec.label(STRIMZI_CLUSTER_LABEL).map(drop))).is_some();
     if !has_label && !host.is_some_and(has_strimzi_log_dirs) {
         return Vec::new();
     }
@@ -200,7 +204,7 @@ fn topic_operator_commands(host: Option<&HostBroker>, plan: &AdminPlan) -> Vec<S
     plan.parts().iter().filter_map(|part| patch(&part.act)).collect()
 }
 
-/// Strimzi's log dirs cannot be configured, so they also show it after a plain `kubectl exec`.
+/// Recognizes Strimzi by its fixed log dir paths. This works without the pod's label, as after a plain `kubectl exec`.
 fn has_strimzi_log_dirs(host: &HostBroker) -> bool {
     let name = format!("kafka-log{}", host.node_id);
     host.log_dirs.iter().any(|dir| dir.to_string_lossy().starts_with("/var/lib/kafka/data") && dir.ends_with(&name))

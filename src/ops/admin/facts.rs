@@ -1,4 +1,5 @@
-//! The queries that plans for the running cluster share: configs, quotas and replica sizes.
+//! The queries that plans for the running cluster share: configs, quotas and replica sizes. As a list of keys, `&[]`
+//! means all configs. As a list of topics, it asks only for the brokers.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +9,11 @@ use crate::plan::{KeyChange, ProducerQuotas, QUOTA_PLUGIN, QuotaEnforcer, Replic
 use crate::present::admin::TopicConfigValue;
 use crate::terms::{CommandLine, TopicPartition, broker_login};
 
-pub(crate) async fn topic_values(client: &Client, topic: &str) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
-    client.configs_of(ConfigResource::Topic(topic.to_owned()), &[]).await
+pub(crate) async fn topic_config_entries(
+    client: &Client,
+    topic: &str,
+) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
+    client.resource_configs(ConfigResource::Topic(topic.to_owned()), &[]).await
 }
 
 /// Returns the configs in effect that decide how much a topic retains.
@@ -23,7 +27,7 @@ pub(crate) async fn retention_configs(client: &Client, topic: &str) -> Result<Ve
         "file.delete.delay.ms",
         "min.insync.replicas",
     ];
-    let values = topic_values(client, topic).await?;
+    let values = topic_config_entries(client, topic).await?;
     let configs = KEYS.into_iter().filter_map(|key| {
         let entry = values.get(key)?;
         let source = origin_name(entry.origin);
@@ -32,7 +36,7 @@ pub(crate) async fn retention_configs(client: &Client, topic: &str) -> Result<Ve
             value: entry.value.clone()?,
             source,
             source_label: match entry.origin {
-                ConfigOrigin::File => "server.properties",
+                ConfigOrigin::ServerProperties => "server.properties",
                 ConfigOrigin::Other => "unknown",
                 _ => source,
             },
@@ -47,7 +51,7 @@ fn origin_name(origin: ConfigOrigin) -> &'static str {
         ConfigOrigin::Topic => "topic",
         ConfigOrigin::Broker => "broker",
         ConfigOrigin::ClusterDefault => "all brokers",
-        ConfigOrigin::File => "broker's file",
+        ConfigOrigin::ServerProperties => "broker's file",
         ConfigOrigin::Default => "default",
         ConfigOrigin::Other => "?",
     }
@@ -59,7 +63,6 @@ pub(crate) fn own_value(values: &BTreeMap<String, ConfigEntry>, key: &str) -> Op
     entry.value.clone()
 }
 
-/// Returns the change of `key` to `value`, with the current value and its source.
 pub(crate) fn key_change(values: &BTreeMap<String, ConfigEntry>, key: &str, value: Option<String>) -> KeyChange {
     let entry = values.get(key);
     KeyChange {
@@ -81,7 +84,7 @@ pub(crate) async fn quota_enforcer(client: &Client) -> QuotaEnforcer {
         return enforcer;
     };
     for broker in metadata.brokers.iter().map(|broker| broker.id) {
-        let Ok(mut values) = client.configs_of(ConfigResource::Broker(broker), &[QUOTA_PLUGIN]).await else {
+        let Ok(mut values) = client.resource_configs(ConfigResource::Broker(broker), &[QUOTA_PLUGIN]).await else {
             continue;
         };
         match values.remove(QUOTA_PLUGIN).and_then(|entry| entry.value) {
@@ -92,8 +95,10 @@ pub(crate) async fn quota_enforcer(client: &Client) -> QuotaEnforcer {
     enforcer
 }
 
-/// Returns the size in bytes of each replica on a broker.
-pub(crate) async fn sizes(client: &Client, broker: i32) -> Result<BTreeMap<TopicPartition, u64>, ClientError> {
+pub(crate) async fn sizes_on_broker(
+    client: &Client,
+    broker: i32,
+) -> Result<BTreeMap<TopicPartition, u64>, ClientError> {
     let dirs = client.log_dirs(broker).await?;
     let replicas = dirs.into_iter().flat_map(|dir| dir.replicas);
     let current = replicas.filter(|replica| !replica.is_future);
@@ -101,21 +106,21 @@ pub(crate) async fn sizes(client: &Client, broker: i32) -> Result<BTreeMap<Topic
 }
 
 /// Returns the size of each replica of a topic. A broker that does not answer is left out.
-pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSize> {
-    let mut found = Vec::new();
-    for broker in client.brokers() {
-        let mut of_topic = sizes(client, broker).await.unwrap_or_default();
-        of_topic.retain(|key, _| key.topic == topic);
-        let keys: Vec<_> = of_topic.keys().cloned().collect();
-        let starts = client.known_offsets(broker, OffsetSpec::LocalLogStart, &keys).await.unwrap_or_default();
-        found.extend(of_topic.into_iter().map(|(key, bytes)| ReplicaSize {
+pub(crate) async fn topic_replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSize> {
+    let mut replicas = Vec::new();
+    for broker in client.broker_ids() {
+        let mut on_broker = sizes_on_broker(client, broker).await.unwrap_or_default();
+        on_broker.retain(|key, _| key.topic == topic);
+        let partitions: Vec<_> = on_broker.keys().cloned().collect();
+        let starts = client.known_offsets(broker, OffsetSpec::LocalLogStart, &partitions).await.unwrap_or_default();
+        replicas.extend(on_broker.into_iter().map(|(key, bytes)| ReplicaSize {
             broker,
             partition: key.partition,
             bytes,
             log_start: starts.get(&key).copied(),
         }));
     }
-    found
+    replicas
 }
 
 pub(crate) fn unknown_partition(partition: &TopicPartition) -> OpError {
@@ -128,16 +133,15 @@ pub(crate) fn unknown_partition(partition: &TopicPartition) -> OpError {
         .hint(broker_login::step_for_hidden_topic())
 }
 
-/// Returns the time in milliseconds within which every broker runs a retention check, or `None` if one does not report
-/// it.
+/// Returns the time in ms within which every broker runs a retention check, or `None` if one does not report it.
 pub(crate) async fn retention_check_interval(client: &Client) -> Option<u64> {
     const KEY: &str = "log.retention.check.interval.ms";
     // A broker that has just started waits for `log.initial.task.delay.ms`, which it does not report. This is the
     // default.
-    let mut longest = Some(30_000);
-    for broker in client.brokers() {
-        let entries = client.configs_of(ConfigResource::Broker(broker), &[KEY]).await.ok()?;
-        longest = longest.max(entries.get(KEY)?.value.as_ref()?.parse().ok());
+    let mut longest_ms = Some(30_000);
+    for broker in client.broker_ids() {
+        let entries = client.resource_configs(ConfigResource::Broker(broker), &[KEY]).await.ok()?;
+        longest_ms = longest_ms.max(entries.get(KEY)?.value.as_ref()?.parse().ok());
     }
-    longest
+    longest_ms
 }

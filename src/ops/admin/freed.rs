@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::facts::{replica_sizes, retention_check_interval, topic_values};
+use super::facts::{retention_check_interval, topic_config_entries, topic_replica_sizes};
 use crate::client::Client;
 use crate::engine::ActiveChange;
 use crate::host::Host;
@@ -26,77 +26,78 @@ use crate::terms::{CommandLine, Timestamp, TopicPartition};
 pub(crate) struct AppliedChange {
     pub(crate) plan: AdminChange,
     pub(crate) at: Timestamp,
-    /// The sizes of the affected replicas just before the change.
-    pub(crate) before: Vec<ReplicaSize>,
+    pub(crate) sizes_before: Vec<ReplicaSize>,
 }
 
 impl AppliedChange {
     /// Returns the topic and the partition whose segments are deleted, or `None` if no freed space can be measured.
-    pub(crate) fn measurable(&self) -> Option<(&str, Option<i32>)> {
-        if self.before.is_empty() { None } else { self.plan.frees() }
+    pub(crate) fn measurable_scope(&self) -> Option<(&str, Option<i32>)> {
+        if self.sizes_before.is_empty() { None } else { self.plan.shrunk_logs() }
     }
 }
 
 /// What the brokers have freed at one moment.
 pub(crate) struct FreedSample {
-    pub(crate) so_far: FreeingProgress,
+    pub(crate) progress: FreeingProgress,
     pub(crate) brokers: Vec<BrokerResult>,
 }
 
 impl FreedSample {
-    /// Checks whether the deletion has finished and its files are gone. A topic under load always has some that wait.
+    /// Checks whether the deletion has finished and its files are gone. Only a broker that has freed nothing yet
+    /// is waited for, because a topic under load always has files that await their unlink.
     pub(crate) fn is_over(&self) -> bool {
-        let waits = |broker: &BrokerResult| {
+        let awaits_unlink = |broker: &BrokerResult| {
             broker.freed == Some(0) && broker.pending.is_some_and(|pending| pending.until.is_some())
         };
-        self.so_far.is_over() && !self.brokers.iter().any(waits)
+        self.progress.is_over() && !self.brokers.iter().any(awaits_unlink)
     }
 }
 
-/// Measures the space that a change has freed.
 #[derive(Debug, Clone)]
 pub(crate) struct FreedWatch {
     pub(crate) topic: String,
+    /// The only affected partition, or `None` for the whole topic.
     partition: Option<i32>,
-    promised: Option<u64>,
-    since: Timestamp,
-    before: Vec<ReplicaSize>,
-    every_ms: Option<u64>,
-    delay_ms: Option<u64>,
+    predicted_bytes: Option<u64>,
+    applied_at: Timestamp,
+    sizes_before: Vec<ReplicaSize>,
+    /// The longest wait for Kafka's next retention check, or for the log cleaner.
+    check_interval_ms: Option<u64>,
+    delete_delay_ms: Option<u64>,
     pub(crate) waits_for_cleaner: bool,
 }
 
 impl FreedWatch {
     /// Starts measuring a change. Returns `None` if it deletes no segments or the earlier sizes are unknown.
     pub(crate) async fn begin(client: &Client, change: &AppliedChange) -> Result<Option<Self>, OpError> {
-        const DELAY: &str = "file.delete.delay.ms";
-        let Some((topic, partition)) = change.measurable() else {
+        let Some((topic, partition)) = change.measurable_scope() else {
             return Ok(None);
         };
+        // This request for no topics tells the client which brokers there are.
         client.metadata(Some(&[])).await?;
-        let delay = topic_values(client, topic).await?;
-        let delay = delay.get(DELAY).and_then(|entry| entry.value.as_ref());
+        let config = topic_config_entries(client, topic).await?;
         let cleaner_wait = change.plan.act.cleaner_wait_ms();
+        let interval_ms = if cleaner_wait.is_some() { cleaner_wait } else { retention_check_interval(client).await };
         Ok(Some(Self {
             topic: topic.to_owned(),
             partition,
-            promised: change.plan.loss.bytes,
-            since: change.at,
-            before: change.before.clone(),
-            every_ms: if cleaner_wait.is_some() { cleaner_wait } else { retention_check_interval(client).await },
+            predicted_bytes: change.plan.loss.bytes,
+            applied_at: change.at,
+            sizes_before: change.sizes_before.clone(),
+            check_interval_ms: interval_ms,
+            delete_delay_ms: config.get("file.delete.delay.ms").and_then(|entry| entry.value.as_ref()?.parse().ok()),
             waits_for_cleaner: cleaner_wait.is_some(),
-            delay_ms: delay.and_then(|value| value.parse().ok()),
         }))
     }
 
     /// Starts measuring the newest of `changes` that deletes segments. `changes` is ordered oldest first.
-    pub(crate) async fn of_newest(client: &Client, changes: &[ActiveChange]) -> Result<Option<Self>, OpError> {
+    pub(crate) async fn begin_for_newest(client: &Client, changes: &[ActiveChange]) -> Result<Option<Self>, OpError> {
         let mut changes = changes.iter().rev().map(|change| AppliedChange {
             plan: change.plan.clone(),
             at: Timestamp(change.since),
-            before: change.before.clone(),
+            sizes_before: change.before.clone(),
         });
-        match changes.find(|change| change.measurable().is_some()) {
+        match changes.find(|change| change.measurable_scope().is_some()) {
             Some(change) => Self::begin(client, &change).await,
             None => Ok(None),
         }
@@ -104,18 +105,18 @@ impl FreedWatch {
 
     /// Queries the current size of the replicas on every broker. `times` holds what earlier samples saw.
     pub(crate) async fn sample(&self, client: &Client, times: &mut DeletionTimes) -> FreedSample {
-        let cluster = self.obstacles(client).await;
-        let now = replica_sizes(client, &self.topic).await;
-        let so_far = FreeingProgress {
-            since: self.since,
+        let obstacles = self.obstacles(client).await;
+        let sizes_now = topic_replica_sizes(client, &self.topic).await;
+        let progress = FreeingProgress {
+            since: self.applied_at,
             at: clock::now(),
-            every_ms: self.every_ms,
-            delay_ms: self.delay_ms,
-            promised: self.promised,
-            brokers: freed_by_broker(&self.before, &now),
+            every_ms: self.check_interval_ms,
+            delay_ms: self.delete_delay_ms,
+            promised: self.predicted_bytes,
+            brokers: freed_by_broker(&self.sizes_before, &sizes_now),
         };
-        let brokers = times.results(&so_far, &cluster);
-        FreedSample { so_far, brokers }
+        let brokers = times.results(&progress, &obstacles);
+        FreedSample { progress, brokers }
     }
 
     /// Returns every broker that is up or has a replica, with the reason if it cannot delete.
@@ -123,25 +124,25 @@ impl FreedWatch {
         let Ok(metadata) = client.metadata(Some(std::slice::from_ref(&self.topic))).await else {
             return BTreeMap::new();
         };
-        let up: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
+        let running: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
         let is_affected = |key: &TopicPartition| self.partition.is_none_or(|number| number == key.partition);
-        let mut found = BTreeMap::new();
+        let mut obstacles = BTreeMap::new();
         for (_, partition) in metadata.partitions.iter().filter(|(key, _)| is_affected(key)) {
             for broker in &partition.replicas {
-                let obstacle = found.entry(*broker).or_insert(None);
-                if !up.contains(broker) {
+                let obstacle = obstacles.entry(*broker).or_insert(None);
+                if !running.contains(broker) {
                     *obstacle = Some(NothingFreed::BrokerDown);
-                } else if partition.offline.contains(broker) {
+                } else if partition.offline_replicas.contains(broker) {
                     *obstacle = Some(NothingFreed::DirOffline);
                 }
             }
         }
         // A topic that is hidden or gone does not prove that a broker has no replica.
-        let others = (!found.is_empty()).then_some(NothingFreed::NoReplica);
-        for broker in up {
-            found.entry(broker).or_insert(others);
+        let without_replica = (!obstacles.is_empty()).then_some(NothingFreed::NoReplica);
+        for broker in running {
+            obstacles.entry(broker).or_insert(without_replica);
         }
-        found
+        obstacles
     }
 
     /// Explains why segments remain in this host's replicas, with one line for each partition and reason.
@@ -155,7 +156,7 @@ impl FreedWatch {
         host: Option<&Host>,
     ) -> Result<Vec<String>, OpError> {
         let mut lines = Vec::new();
-        if self.every_ms.is_none() || self.delay_ms.is_none() {
+        if self.check_interval_ms.is_none() || self.delete_delay_ms.is_none() {
             lines.push(format!(
                 "A broker did not report its retention check interval or file delete delay. krescue waits at most {} \
                  min, and more may be deleted later.",
@@ -168,20 +169,20 @@ impl FreedWatch {
             lines.push(elsewhere);
             return Ok(lines);
         };
-        // If the brokers do not answer, the values in the files are used.
-        let reported = running_logs::ask(client, broker, host).await.ok();
+        // Read all partitions (`None`), and never cancel (`|| true`). If no broker answers, the files' values count.
+        let reported = running_logs::query_reported_logs(client, broker, host).await.ok();
         let mut retention = read_logs(context, host, (None, reported.as_ref()), Extent::Everything, &|| true)?.host;
-        // The command may have waited for minutes, so its start time is too old.
+        // The command may have waited for minutes, so its start time is too old. `WhatIf::default()` changes no limit.
         retention.now = context.current_time();
         let judged = retention.judge(WhatIf::default(), &WhatIfScope::Host);
-        let before = lines.len();
+        let general_lines = lines.len();
         for (log, judged) in retention.logs.iter().zip(&judged) {
-            let of = &log.facts.topic_partition;
-            if of.topic == self.topic && self.partition.is_none_or(|number| number == of.partition) {
+            let partition = &log.facts.topic_partition;
+            if partition.topic == self.topic && self.partition.is_none_or(|number| number == partition.partition) {
                 lines.extend(remaining_segments(log, judged, retention.now));
             }
         }
-        if lines.len() == before {
+        if lines.len() == general_lines {
             lines.push(elsewhere);
         }
         Ok(lines)
@@ -203,7 +204,7 @@ fn remaining_segments(log: &RetainedLog, judged: &LogRetention, now: Timestamp) 
             plural(run.len() as u64, "segment", "segments"),
             bytes(run.iter().map(|(_, segment, _)| segment.bytes).sum()),
             offset(first.base_offset),
-            retention::segment(log, judged, *index, now)
+            retention::verdict_with_cause(log, judged, *index, now)
         ))
     });
     lines.collect()

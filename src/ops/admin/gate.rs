@@ -1,28 +1,29 @@
 //! The *gate* checks every precondition of a change to the running cluster: the host's policy, the cluster's identity,
 //! the values that the plan was made for, Kafka's own rules, and the free space for the log cleaner.
 //!
-//! Both front ends ask the gate before they ask for a confirmation, and the apply asks it again.
+//! The command line and the dashboard ask the gate before they ask for a confirmation, and the apply asks it again. A
+//! plan is either a list of *parts*, each of which is one change, or one *task*, such as an election.
 //!
 //! `broken_rules` finds what Kafka would refuse or ignore, such as a move to a cordoned log dir, or a retention limit
 //! on a topic that only compacts. The gate refuses that, except in topic settings, where it is a note in the plan.
 //!
-//! The gate refuses to restore `file.delete.delay.ms` while the log cleaner has enough space only without that delay.
-//! Kafka reads the delay for each segment that it replaces, so the change also affects a run that has begun.
+//! With `file.delete.delay.ms=0`, the log cleaner frees each segment as soon as it has replaced it. The gate refuses to
+//! restore a longer delay while the cleaner needs that space, because the new delay affects a running compaction too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::abort;
-use super::apply::{FROM_DASHBOARD, first_difference};
+use super::apply::{FROM_DASHBOARD, first_group_difference};
 use super::cluster_admin::ClusterAdmin;
 use super::commands::krescue_command;
-use super::facts::{own_value, producer_quotas, topic_values};
+use super::facts::{own_value, producer_quotas, topic_config_entries};
 use super::loss::{ChangedSettings, has_policy};
 use super::plan::log_dirs::check_balance;
-use super::plan::{cordoned, is_recreated, topic_id};
+use super::plan::{cordon_setting, is_recreated, topic_id};
 use super::unread_records::Readers;
 use crate::client::{Client, ConfigResource, topic_names};
-use crate::disk::{VolumeSpace, pool_of};
+use crate::disk::{VolumeSpace, pool_id_of};
 use crate::engine::{Confirmed, audit_refusal};
 use crate::host::{Host, HostAccess, find_candidates};
 use crate::metadata::{ConfigKey, REPLICA_FETCH_MAX_BYTES, min_segment_bytes};
@@ -39,15 +40,14 @@ use crate::plan::{
 use crate::present::text::bytes;
 use crate::terms::{CommandLine, Offset, TopicPartition};
 
-const FILE_DELETE_DELAY: &str = ConfigKey::FILE_DELETE_DELAY_MS.topic;
+const FILE_DELETE_DELAY: &str = ConfigKey::FILE_DELETE_DELAY_MS.topic_key;
 
-/// A plan and the cluster that it would change.
 pub(crate) struct Gate<'a> {
     pub(crate) context: &'a Context,
     pub(crate) client: &'a Client,
     pub(crate) plan: &'a AdminPlan,
     /// The arguments of the krescue command that makes the plan again; `None` in the dashboard.
-    pub(crate) words: Option<&'a str>,
+    pub(crate) command_arguments: Option<&'a str>,
 }
 
 impl Gate<'_> {
@@ -71,29 +71,29 @@ impl Gate<'_> {
     }
 
     /// Like [`Self::check`], for an attempt to apply the plan. A refusal by policy is recorded in the audit log.
-    pub(crate) async fn pass(&self, confirmed: Confirmed) -> Result<(), OpError> {
+    pub(crate) async fn check_for_apply(&self, confirmed: Confirmed) -> Result<(), OpError> {
         if let Some(why) = self.policy_refusal(confirmed)
             && let Some(dir) = &self.context.settings.state_dir
         {
             // The refusal applies even if it cannot be audited.
-            let who = self.context.who();
-            let what = self.words.unwrap_or(FROM_DASHBOARD);
+            let who = self.context.audit_identity();
+            let what = self.command_arguments.unwrap_or(FROM_DASHBOARD);
             let _ = audit_refusal(&dir.value, (&who, clock::now()), what, &why);
         }
         self.check(confirmed).await
     }
 
-    /// Returns why the session or the host's policy forbids the plan, if it does.
+    /// Returns why the session or the host's policy forbids the plan, if it does. `class` grades what the plan loses.
     fn policy_refusal(&self, confirmed: Confirmed) -> Option<String> {
         let policy = &self.context.settings.policy;
         let class = self.plan.class();
         let yes_to_all = if confirmed == Confirmed::YesToAll { policy.forbids_yes_to_all() } else { None };
-        self.context.forbidden().or(yes_to_all).or_else(|| policy.forbids_class(class))
+        self.context.read_only_reason().or(yes_to_all).or_else(|| policy.forbids_class(class))
     }
 
     fn replan_hint(&self) -> String {
-        match self.words {
-            Some(words) => format!("Nothing was changed. Create a new plan: {}", krescue_command(self.context, words)),
+        match self.command_arguments {
+            Some(args) => format!("Nothing was changed. Create a new plan: {}", krescue_command(self.context, args)),
             None => "Nothing was changed. Create the plan again.".to_owned(),
         }
     }
@@ -111,7 +111,7 @@ impl Gate<'_> {
         }
         for change in self.plan.quota_levels() {
             if producer_quotas(client).await?.get(&change.level) != change.before {
-                return Err(self.stale("the quota"));
+                return Err(self.stale_error("the quota"));
             }
         }
         Ok(())
@@ -119,8 +119,8 @@ impl Gate<'_> {
 
     /// Refuses to delete the consumed records if a group has since gone back to them, or has begun to read the topic.
     async fn check_still_consumed(&self) -> Result<(), OpError> {
-        let losing = self.plan.parts().iter().filter(|part| !part.changes_nothing());
-        let cuts = losing.filter_map(|part| match &part.act {
+        let deleting = self.plan.parts().iter().filter(|part| !part.changes_nothing());
+        let cuts = deleting.filter_map(|part| match &part.act {
             AdminAction::DeleteRecords { partition, before, found_by: Some(RecordsTo::Consumed), .. } => {
                 Some((partition, *before))
             }
@@ -130,17 +130,18 @@ impl Gate<'_> {
         if cuts.is_empty() {
             return Ok(());
         }
-        let metadata = self.client.metadata(Some(&topic_names(cuts.iter().map(|cut| cut.0)))).await?;
+        let metadata = self.client.metadata(Some(&topic_names(cuts.iter().map(|(partition, _)| *partition)))).await?;
         let readers = Readers::ask(self.client, &metadata).await?;
-        for (partition, before) in cuts {
-            if !readers.consumed(partition, Offset(i64::MAX)).is_ok_and(|consumed| consumed >= before) {
-                return Err(self.stale(&format!("what the groups have read in {partition}")));
+        for (partition, new_log_start) in cuts {
+            // `i64::MAX` stands in for the high watermark, so that no commit is rejected for being after it.
+            if !readers.consumed_until(partition, Offset(i64::MAX)).is_ok_and(|consumed| consumed >= new_log_start) {
+                return Err(self.stale_error(&format!("what the groups have read in {partition}")));
             }
         }
         Ok(())
     }
 
-    fn stale(&self, what: &str) -> OpError {
+    fn stale_error(&self, what: &str) -> OpError {
         OpError::refused(format!("{what} was changed since the plan was made"))
             .code(ErrorCode::PlanStale)
             .hint(self.replan_hint())
@@ -149,7 +150,7 @@ impl Gate<'_> {
     /// Refuses if the topic of `plan` was recreated, or a value that it replaces has changed since it was made.
     pub(super) async fn check_values(&self, plan: &AdminChange) -> Result<(), OpError> {
         let client = self.client;
-        let changed = |what: &str| Err(self.stale(what));
+        let stale = |what: &str| Err(self.stale_error(what));
         if let Some(topic) = plan.topic() {
             let id = topic_id(client, topic).await?;
             if id.is_none() && plan.topic_id.is_some() {
@@ -164,29 +165,29 @@ impl Gate<'_> {
         }
         match &plan.act {
             AdminAction::TopicConfigs { topic, changes } => {
-                let now = topic_values(client, topic).await?;
+                let current = topic_config_entries(client, topic).await?;
                 for change in changes {
-                    if own_value(&now, &change.key) != change.before {
-                        return changed(&change.key);
+                    if own_value(&current, &change.key) != change.before {
+                        return stale(&change.key);
                     }
                 }
             }
             AdminAction::ProducerQuota { client_id, before, .. } => {
                 if producer_quotas(client).await?.get(&QuotaLevel::of_client(client_id.as_deref())) != *before {
-                    return changed("the quota");
+                    return stale("the quota");
                 }
             }
             AdminAction::Cordon { broker, before, .. } => {
-                if cordoned(client, *broker).await? != *before {
-                    return changed(CORDONED_LOG_DIRS);
+                if cordon_setting(client, *broker).await? != *before {
+                    return stale(CORDONED_LOG_DIRS);
                 }
             }
             AdminAction::GroupPositions(positions) => {
-                if let Some(what) = first_difference(client, &positions.changes).await? {
-                    return changed(&what);
+                if let Some(what) = first_group_difference(client, &positions.changes).await? {
+                    return stale(&what);
                 }
             }
-            AdminAction::AbortTransaction(abort) => abort::check(client, abort).await?,
+            AdminAction::AbortTransaction(abort) => abort::check_still_hanging(client, abort).await?,
             AdminAction::Balance(moves) => check_balance(client, moves).await?,
             AdminAction::DeleteRecords { .. } | AdminAction::MoveReplica { .. } => {}
         }
@@ -198,10 +199,11 @@ impl Gate<'_> {
         let request = match &task.action {
             // The log may grow meanwhile, which changes nothing about a reset.
             AdminTaskAction::ResetGroups { changes } => {
-                let difference = first_difference(self.client, changes).await?;
-                return difference.map_or(Ok(()), |what| Err(self.stale(&what)));
+                let difference = first_group_difference(self.client, changes).await?;
+                return difference.map_or(Ok(()), |what| Err(self.stale_error(&what)));
             }
-            // The plan may have left out partitions because of this host's files, which the gate does not have.
+            // Plan again for only the plan's own partitions. The original request could yield more, because the plan
+            // may have left some out after reading this host's files, which the gate does not have.
             AdminTaskAction::Elect { elections, orders } => {
                 let elected = elections.iter().map(|election| &election.partition);
                 let all = elected.chain(orders.iter().map(|order| &order.partition));
@@ -209,11 +211,11 @@ impl Gate<'_> {
             }
             AdminTaskAction::CancelReassignments { .. } | AdminTaskAction::Keep { .. } => task.request.clone(),
         };
-        let current = Box::pin(ClusterAdmin::new(self.context, self.client).draft(&request)).await?;
-        if current.task().is_some_and(|current| current.action == task.action) {
+        let replanned = Box::pin(ClusterAdmin::new(self.context, self.client).draft(&request)).await?;
+        if replanned.task().is_some_and(|replanned| replanned.action == task.action) {
             return Ok(());
         }
-        Err(self.stale(match task.action {
+        Err(self.stale_error(match task.action {
             AdminTaskAction::Keep { .. } => "the list of temporary changes",
             _ => "the state of the replicas",
         }))
@@ -229,9 +231,10 @@ async fn check_cleaner_space(context: &Context, client: &Client, plan: &AdminCha
     if plan.restores.is_none() || !changes.iter().any(ends_zero_delay) {
         return Ok(());
     }
-    let values = topic_values(client, topic).await?;
-    let after = ChangedSettings { values: &values, changes }.after(FILE_DELETE_DELAY).and_then(|ms| ms.parse().ok());
-    let Some(delay_ms) = after.filter(|ms| *ms > 0) else {
+    let values = topic_config_entries(client, topic).await?;
+    let restored =
+        ChangedSettings { values: &values, changes }.new_value(FILE_DELETE_DELAY).and_then(|ms| ms.parse().ok());
+    let Some(delay_ms) = restored.filter(|ms| *ms > 0) else {
         return Ok(());
     };
     let metadata = client.metadata(Some(std::slice::from_ref(topic))).await?;
@@ -263,11 +266,12 @@ fn missing_on_this_host(
     let candidates = find_candidates(context).into_iter().flat_map(|found| found.candidates);
     let hosts = candidates.filter_map(|candidate| Host::open(context, candidate, HostAccess::METADATA).ok());
     let hosts = hosts.filter(|host| !host.broker_state.is_down() && host.identity.cluster_id.as_deref() == cluster_id);
+    // Read `partitions` from the files alone (`None`: no brokers' answers), and never cancel (`|| true`).
     let read = |host: Host| read_logs(context, &host, (Some(partitions.clone()), None), Extent::Everything, &|| true);
     let mut volumes: BTreeMap<_, Vec<RetainedLog>> = BTreeMap::new();
     for mut log in hosts.filter_map(|host| read(host).ok()).flat_map(|read| read.host.logs) {
         Arc::make_mut(&mut log.config).file_delete_delay_ms.value = delay_ms;
-        volumes.entry(pool_of(&log.facts.log_dir)).or_default().push(log);
+        volumes.entry(pool_id_of(&log.facts.log_dir)).or_default().push(log);
     }
     let missing = |logs: &Vec<RetainedLog>| {
         let space = VolumeSpace::of(&logs.first()?.facts.log_dir).ok()?;
@@ -282,32 +286,33 @@ fn missing_on_this_host(
 pub(super) async fn broken_rules(client: &Client, plan: &AdminChange) -> Vec<String> {
     match &plan.act {
         AdminAction::TopicConfigs { topic, changes } if plan.restores.is_none() => {
-            let values = topic_values(client, topic).await.unwrap_or_default();
+            let values = topic_config_entries(client, topic).await.unwrap_or_default();
             let settings = ChangedSettings { values: &values, changes };
-            let mut broken: Vec<_> = ignored_by_policy(&settings).into_iter().collect();
+            let mut broken: Vec<_> = useless_for_policy(&settings).into_iter().collect();
             if changes.iter().any(|change| change.key == "segment.bytes") {
-                broken.extend(small_segments(&settings, largest_fetch(client).await));
+                broken.extend(segments_too_small(&settings, largest_fetch_bytes(client).await));
             }
             broken
         }
         AdminAction::DeleteRecords { partition, .. } => {
-            let values = topic_values(client, &partition.topic).await.unwrap_or_default();
+            let values = topic_config_entries(client, &partition.topic).await.unwrap_or_default();
             let policy = values.get("cleanup.policy").and_then(|setting| setting.value.as_deref());
             if policy.map(str::trim) != Some("compact") {
                 return Vec::new();
             }
             vec![format!("Kafka deletes no records of topic {}, whose cleanup.policy is \"compact\"", partition.topic)]
         }
-        AdminAction::MoveReplica { broker, from, to, .. } if from != to => cordoned_among(client, *broker, [to]).await,
+        AdminAction::MoveReplica { broker, from, to, .. } if from != to => cordon_errors(client, *broker, [to]).await,
         AdminAction::Balance(planned) => {
-            cordoned_among(client, planned.broker, planned.moves.iter().map(|replica_move| &replica_move.to)).await
+            cordon_errors(client, planned.broker, planned.moves.iter().map(|replica_move| &replica_move.to)).await
         }
         _ => Vec::new(),
     }
 }
 
-fn ignored_by_policy(settings: &ChangedSettings<'_>) -> Option<String> {
-    let policy = settings.after("cleanup.policy")?;
+/// Returns a phrase if the change sets a limit that the topic's `cleanup.policy` makes Kafka ignore.
+fn useless_for_policy(settings: &ChangedSettings<'_>) -> Option<String> {
+    let policy = settings.new_value("cleanup.policy")?;
     let keys = settings.changes.iter().filter(|change| change.value.is_some()).map(|change| change.key.as_str());
     let sets_limit = keys.clone().any(|key| key.trim_start_matches("local.").starts_with("retention."));
     let sets_lag = keys.clone().any(|key| key.ends_with(".compaction.lag.ms"));
@@ -321,8 +326,8 @@ fn ignored_by_policy(settings: &ChangedSettings<'_>) -> Option<String> {
     })
 }
 
-fn small_segments(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) -> Option<String> {
-    let number = |key: &str| settings.after(key)?.trim().parse::<u64>().ok();
+fn segments_too_small(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) -> Option<String> {
+    let number = |key: &str| settings.new_value(key)?.trim().parse::<u64>().ok();
     let minimum = min_segment_bytes(number("max.message.bytes"), largest_fetch);
     (number("segment.bytes")? < minimum).then(|| {
         format!(
@@ -332,22 +337,23 @@ fn small_segments(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) ->
     })
 }
 
-pub(crate) async fn largest_fetch(client: &Client) -> Option<u64> {
+/// Returns the largest `replica.fetch.max.bytes` of the brokers that answer.
+pub(crate) async fn largest_fetch_bytes(client: &Client) -> Option<u64> {
     let mut largest = None;
-    for broker in client.brokers() {
-        let entries = client.configs_of(ConfigResource::Broker(broker), &[REPLICA_FETCH_MAX_BYTES]).await;
+    for broker in client.broker_ids() {
+        let entries = client.resource_configs(ConfigResource::Broker(broker), &[REPLICA_FETCH_MAX_BYTES]).await;
         let value = entries.ok().and_then(|mut entries| entries.remove(REPLICA_FETCH_MAX_BYTES)?.value);
         largest = largest.max(value.and_then(|bytes| bytes.parse().ok()));
     }
     largest
 }
 
-async fn cordoned_among<'a>(client: &Client, broker: i32, dirs: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+async fn cordon_errors<'a>(client: &Client, broker: i32, dirs: impl IntoIterator<Item = &'a String>) -> Vec<String> {
     let dirs = Vec::from_iter(dirs);
     // Brokers before 4.3 have no such setting.
-    let setting = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
-    let closed = dirs.into_iter().filter(|dir| is_cordoned(&setting, dir.as_ref()));
-    closed.map(|dir| format!("log dir {dir} of broker {broker} is cordoned, so it takes no replica")).collect()
+    let setting = cordon_setting(client, broker).await.ok().flatten().unwrap_or_default();
+    let cordoned_dirs = dirs.into_iter().filter(|dir| is_cordoned(&setting, dir.as_ref()));
+    cordoned_dirs.map(|dir| format!("log dir {dir} of broker {broker} is cordoned, so it takes no replica")).collect()
 }
 
 #[cfg(test)]
@@ -366,7 +372,8 @@ mod tests {
                 .map(|(a, b)| (a.to_owned(), b.to_owned()))
                 .collect()
         };
-        let entry = |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, weaker: None };
+        let entry =
+            |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, value_without_override: None };
         let values: BTreeMap<_, _> = pairs(has).into_iter().map(|(key, value)| (key, entry(value))).collect();
         let changes: Vec<_> =
             pairs(set).into_iter().map(|(key, value)| key_change(&values, &key, Some(value))).collect();
@@ -386,7 +393,7 @@ mod tests {
             ("compact", "max.compaction.lag.ms=5", false),
         ] {
             assert_eq!(
-                breaks(&format!("cleanup.policy={policy}"), set, ignored_by_policy),
+                breaks(&format!("cleanup.policy={policy}"), set, useless_for_policy),
                 is_broken,
                 "{policy} {set}"
             );
@@ -396,7 +403,7 @@ mod tests {
     #[test]
     fn a_segment_holds_the_largest_batch_and_the_largest_fetch() {
         for (batch, fetch, is_broken) in [(2000, 2000, false), (2001, 10, true), (10, 2001, true)] {
-            let check = |settings: &ChangedSettings<'_>| small_segments(settings, Some(fetch));
+            let check = |settings: &ChangedSettings<'_>| segments_too_small(settings, Some(fetch));
             assert_eq!(breaks(&format!("max.message.bytes={batch}"), "segment.bytes=2000", check), is_broken);
         }
     }

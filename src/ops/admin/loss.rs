@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::facts::sizes;
+use super::facts::sizes_on_broker;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, LogDirReport, OffsetSpec};
 use crate::ops::cluster::transactions::PARTITIONS_PER_REQUEST;
 use crate::plan::loss::{DeletedHead, LossAccount, OfflineReplica, SplitTransaction, Unchecked};
@@ -19,7 +19,7 @@ const MAX_LAG: &str = "max.compaction.lag.ms";
 const TIERED: &str = "remote.storage.enable";
 /// The prefixes of the configs that delete no existing record. The `local.*` limits have no effect without tiered storage,
 /// and with it Kafka deletes a local segment only after it is uploaded.
-const HARMLESS: [&str; 11] = [
+const HARMLESS_PREFIXES: [&str; 11] = [
     "compression.",
     "file.delete.delay.ms",
     "flush.",
@@ -40,29 +40,29 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
     }
 
     // A replica in an offline log dir does not fetch, so it cannot stay in the ISR of a partition that has a leader.
-    let suspects = metadata.partitions.values().flat_map(|known| {
-        let is_well = |id: &&i32| known.isr.contains(id) && !known.offline.contains(id);
-        known.replicas.iter().filter(move |id| !is_well(id))
+    let maybe_offline = metadata.partitions.values().flat_map(|state| {
+        let is_healthy = |id: &&i32| state.isr.contains(id) && !state.offline_replicas.contains(id);
+        state.replicas.iter().filter(move |id| !is_healthy(id))
     });
-    let suspects: BTreeSet<i32> = suspects.copied().collect();
+    let maybe_offline: BTreeSet<i32> = maybe_offline.copied().collect();
     let mut dirs = BTreeMap::new();
-    for broker in suspects.iter().filter(|id| metadata.is_online(**id)) {
+    for broker in maybe_offline.iter().filter(|id| metadata.is_online(**id)) {
         // Without an answer, the controller's list of offline replicas still counts.
         let reports = client.log_dirs(*broker).await.unwrap_or_default();
-        dirs.insert(*broker, BrokerDirs::of(reports));
+        dirs.insert(*broker, BrokerDirs::new(reports));
     }
     let partitions = metadata.partitions.iter();
     let by_name: BTreeMap<_, _> =
-        partitions.map(|(partition, known)| (partition.to_string(), (partition, known))).collect();
+        partitions.map(|(partition, state)| (partition.to_string(), (partition, state))).collect();
     for entry in &mut loss.entries {
-        let Some((partition, known)) = by_name.get(&entry.partition) else {
+        let Some((partition, state)) = by_name.get(&entry.partition) else {
             continue;
         };
-        let offline = known.replicas.iter().filter_map(|broker| {
+        let offline = state.replicas.iter().filter_map(|broker| {
             let broker_running = metadata.is_online(*broker);
             let dirs = dirs.get(broker);
             let is_offline = !broker_running
-                || known.offline.contains(broker)
+                || state.offline_replicas.contains(broker)
                 || dirs.is_some_and(|dirs| !dirs.offline.is_empty() && !dirs.served.contains(*partition));
             is_offline.then(|| OfflineReplica {
                 broker: *broker,
@@ -81,7 +81,7 @@ struct BrokerDirs {
 }
 
 impl BrokerDirs {
-    fn of(reports: Vec<LogDirReport>) -> Self {
+    fn new(reports: Vec<LogDirReport>) -> Self {
         let (offline, online): (Vec<_>, Vec<_>) = reports.into_iter().partition(|dir| dir.error.is_some());
         let offline = offline.iter().map(|dir| dir.path.display().to_string());
         let served = online.into_iter().flat_map(|dir| dir.replicas);
@@ -92,7 +92,6 @@ impl BrokerDirs {
 /// The current and the new log start offset of each partition.
 pub(crate) type DeletedRanges = BTreeMap<TopicPartition, (Offset, Offset)>;
 
-/// What a change of a topic's config deletes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ConfigChangeLoss {
@@ -112,14 +111,13 @@ pub(crate) struct ConfigChangeLoss {
     pub(crate) notes: Vec<String>,
 }
 
-/// The limits by which a change makes Kafka delete records that it would have kept.
+/// How a change makes Kafka delete records that it would have kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-struct Limits {
-    /// The value of `retention.ms`.
-    time: Option<i64>,
-    /// The value of `retention.bytes`.
-    size: Option<i64>,
+struct ChangeEffect {
+    /// Each limit is set only if it can delete more than before.
+    retention_ms: Option<i64>,
+    retention_bytes: Option<i64>,
     /// Whether the change has another effect, which cannot be predicted.
     is_partial: bool,
     compacts_sooner: bool,
@@ -127,29 +125,31 @@ struct Limits {
 
 /// A topic's settings before a change and after it.
 pub(super) struct ChangedSettings<'a> {
+    /// The settings before the change.
     pub(super) values: &'a BTreeMap<String, ConfigEntry>,
     pub(super) changes: &'a [KeyChange],
 }
 
 impl ChangedSettings<'_> {
-    pub(super) fn before(&self, key: &str) -> Option<&str> {
+    pub(super) fn old_value(&self, key: &str) -> Option<&str> {
         self.values.get(key)?.value.as_deref()
     }
 
     /// Returns the value in effect after the change, or `None` if it is unknown.
-    pub(super) fn after(&self, key: &str) -> Option<&str> {
+    pub(super) fn new_value(&self, key: &str) -> Option<&str> {
         let Some(change) = self.changes.iter().find(|change| change.key == key) else {
-            return self.before(key);
+            return self.old_value(key);
         };
         match (&change.value, &change.before) {
             (Some(value), _) => Some(value),
-            (None, Some(_)) => self.values.get(key)?.weaker.as_deref(),
-            (None, None) => self.before(key),
+            // The change removes the topic's own value, so the inherited one applies.
+            (None, Some(_)) => self.values.get(key)?.value_without_override.as_deref(),
+            (None, None) => self.old_value(key),
         }
     }
 
     pub(super) fn is_tiered(&self) -> bool {
-        self.before(TIERED) == Some("true")
+        self.old_value(TIERED) == Some("true")
     }
 
     fn is_changed(&self, key: &str) -> bool {
@@ -159,47 +159,47 @@ impl ChangedSettings<'_> {
     /// Returns the cleanup policy before and after the change. If a changed one is unknown, the worst is assumed.
     fn policies(&self) -> (&str, &str) {
         if self.is_changed(POLICY) {
-            return (self.before(POLICY).unwrap_or(""), self.after(POLICY).unwrap_or("compact,delete"));
+            return (self.old_value(POLICY).unwrap_or(""), self.new_value(POLICY).unwrap_or("compact,delete"));
         }
-        let policy = self.before(POLICY).unwrap_or("delete");
+        let policy = self.old_value(POLICY).unwrap_or("delete");
         (policy, policy)
     }
 
-    /// Checks whether the change turns compaction on.
     pub(super) fn starts_compaction(&self) -> bool {
-        let (before, after) = self.policies();
-        has_policy(after, "compact") && !has_policy(before, "compact")
+        let (old_policy, new_policy) = self.policies();
+        has_policy(new_policy, "compact") && !has_policy(old_policy, "compact")
     }
 
     /// Checks whether the limit `key` may keep less after the change than before it.
-    pub(super) fn lowers(&self, key: &str) -> bool {
-        let (before, after) = self.policies();
-        let new = number(self.after(key));
+    pub(super) fn lowers_limit(&self, key: &str) -> bool {
+        let (old_policy, new_policy) = self.policies();
+        let new = number(self.new_value(key));
         // A negative limit means none.
-        if !has_policy(after, "delete") || new.is_some_and(i64::is_negative) {
+        if !has_policy(new_policy, "delete") || new.is_some_and(i64::is_negative) {
             return false;
         }
-        if !has_policy(before, "delete") {
+        if !has_policy(old_policy, "delete") {
             return true;
         }
-        self.is_changed(key) && number(self.before(key)).zip(new).is_none_or(|(old, new)| old < 0 || new < old)
+        self.is_changed(key) && number(self.old_value(key)).zip(new).is_none_or(|(old, new)| old < 0 || new < old)
     }
 
     /// Checks whether the number `key` may be lower after the change than before it.
     fn may_fall(&self, key: &str) -> bool {
         let parse = |text: Option<&str>| text?.trim().parse::<f64>().ok();
-        parse(self.before(key)).zip(parse(self.after(key))).is_none_or(|(old, new)| new < old)
+        parse(self.old_value(key)).zip(parse(self.new_value(key))).is_none_or(|(old, new)| new < old)
     }
 
     /// Returns the retention limits by which the change can delete records. A key whose effect cannot be predicted sets
     /// `is_partial`, so that a count of zero is not taken for "no loss".
-    fn limits(&self) -> Limits {
-        let mut limits = Limits::default();
-        let (before, after) = self.policies();
+    fn effect(&self) -> ChangeEffect {
+        let mut effect = ChangeEffect::default();
+        let (old_policy, new_policy) = self.policies();
         let mut rolls_sooner = false;
         let mut cleans_sooner = false;
-        // Consumers may rely on the old values and the tombstones that the topic has promised to keep.
-        let mut keeps_less = !has_policy(before, "compact");
+        // `keeps_less` says that compaction may remove records that the topic has promised to keep: it was not
+        // compacted before, or the lifetime of tombstones or old values changes. That is a loss of unknown size.
+        let mut keeps_less = !has_policy(old_policy, "compact");
         for key in self.changes.iter().map(|change| change.key.as_str()) {
             match key {
                 "retention.ms" | "retention.bytes" | POLICY => {}
@@ -210,38 +210,39 @@ impl ChangedSettings<'_> {
                 "delete.retention.ms" | "min.compaction.lag.ms" | DIRTY_RATIO | MAX_LAG => {
                     keeps_less |= key != DIRTY_RATIO && key != MAX_LAG;
                     cleans_sooner |= self.may_fall(key);
-                    rolls_sooner |= key == MAX_LAG && has_policy(after, "compact") && self.may_fall(key);
-                    limits.is_partial |= self.after(POLICY).is_none();
+                    rolls_sooner |= key == MAX_LAG && has_policy(new_policy, "compact") && self.may_fall(key);
+                    effect.is_partial |= self.new_value(POLICY).is_none();
                 }
-                _ => limits.is_partial |= !HARMLESS.iter().any(|prefix| key.starts_with(prefix)),
+                _ => effect.is_partial |= !HARMLESS_PREFIXES.iter().any(|prefix| key.starts_with(prefix)),
             }
         }
-        if has_policy(after, "compact") {
-            limits.is_partial |= keeps_less;
-            limits.compacts_sooner = !keeps_less && (cleans_sooner || rolls_sooner);
+        if has_policy(new_policy, "compact") {
+            effect.is_partial |= keeps_less;
+            effect.compacts_sooner = !keeps_less && (cleans_sooner || rolls_sooner);
         }
-        if !has_policy(after, "delete") {
-            return limits;
+        if !has_policy(new_policy, "delete") {
+            return effect;
         }
-        for (key, limit) in [("retention.ms", &mut limits.time), ("retention.bytes", &mut limits.size)] {
+        let limits = [("retention.ms", &mut effect.retention_ms), ("retention.bytes", &mut effect.retention_bytes)];
+        for (key, limit) in limits {
             // A roll releases the records that are past an unchanged limit, and that only the active segment has kept.
-            if rolls_sooner || self.lowers(key) {
-                let new = number(self.after(key));
-                limits.is_partial |= new.is_none();
+            if rolls_sooner || self.lowers_limit(key) {
+                let new = number(self.new_value(key));
+                effect.is_partial |= new.is_none();
                 *limit = new.filter(|new| *new >= 0);
             }
         }
         // Brokers do not report the size of the data in remote storage.
         if self.is_tiered() {
-            limits.is_partial |= limits.size.take().is_some();
+            effect.is_partial |= effect.retention_bytes.take().is_some();
         }
-        limits
+        effect
     }
 
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         let is_changed = |prefix: &str| self.changes.iter().any(|change| change.key.starts_with(prefix));
-        if self.limits().compacts_sooner {
+        if self.effect().compacts_sooner {
             notes.push(
                 "on every replica, the log cleaner needs free space for up to two copies of the records that stay, or \
                  for two segments with file.delete.delay.ms=0"
@@ -273,7 +274,7 @@ fn number(text: Option<&str>) -> Option<i64> {
 
 /// Estimates the most that the config `changes` delete from a topic whose current config is `values`. It asks each
 /// leader how much of its log is beyond the new `retention.ms` or `retention.bytes`.
-pub(crate) async fn loss_of(
+pub(crate) async fn estimate_config_loss(
     client: &Client,
     metadata: &ClusterMetadata,
     values: &BTreeMap<String, ConfigEntry>,
@@ -281,58 +282,59 @@ pub(crate) async fn loss_of(
     now: Timestamp,
 ) -> Result<ConfigChangeLoss, ClientError> {
     let settings = ChangedSettings { values, changes };
-    // A partition without a leader loses an unknown amount once it has a leader again.
+    let ChangeEffect { retention_ms, retention_bytes, is_partial, compacts_sooner } = settings.effect();
+    let has_limit = retention_ms.is_some() || retention_bytes.is_some();
+    // ACLs can hide the partitions of a topic whose config they show.
+    let is_partial = is_partial || (has_limit && metadata.partitions.is_empty());
+    // A partition without a leader stays at `None`: it loses an unknown amount once it has a leader again.
     let mut deletions: BTreeMap<_, Option<LimitDeletion>> =
         metadata.partitions.keys().map(|partition| (partition, None)).collect();
-    let Limits { time, size, is_partial, compacts_sooner } = settings.limits();
-    // ACLs can hide the partitions of a topic whose config they show.
-    let is_partial = is_partial || (deletions.is_empty() && time.or(size).is_some());
-    let mut found = ConfigChangeLoss {
-        notes: settings.notes(),
-        is_estimated: size.is_some(),
-        is_partial,
-        compacts_sooner,
-        ..ConfigChangeLoss::default()
-    };
-    if time.is_some() || size.is_some() {
+    if has_limit {
         // A negative timestamp has another meaning in a request.
-        let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
-        for (leader, partitions) in metadata.by_leader() {
-            for (partition, log) in leader_logs(client, leader, &partitions, since, settings.is_tiered()).await? {
+        let kept_since = retention_ms.map(|ms| now.0.saturating_sub(ms).max(0));
+        let max_bytes = retention_bytes.and_then(|max| u64::try_from(max).ok());
+        for (leader, partitions) in metadata.partitions_by_leader() {
+            for (partition, log) in leader_logs(client, leader, &partitions, kept_since, settings.is_tiered()).await? {
                 if let Some(deletion) = deletions.get_mut(&partition) {
-                    *deletion = Some(log.deletion(size.and_then(|max| u64::try_from(max).ok()), settings.is_tiered()));
+                    *deletion = Some(log.deletion(max_bytes, settings.is_tiered()));
                 }
             }
         }
     } else if !is_partial {
         deletions.clear();
     }
-    // If a part of the effect is unknown, a count of zero is no all-clear.
-    let deletes_records = deletions.values().flatten().any(|deletion| deletion.records > 0);
-    let is_predicted = !is_partial || deletes_records;
+    // If a part of the effect is unknown, an empty range becomes unknown, because it would claim that nothing is lost.
     let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
         partition: (*partition).clone(),
-        range: deletion.map(LimitDeletion::range_with_part).filter(|(first, end)| !is_partial || first < end),
+        range: deletion.map(LimitDeletion::range_rounded_up).filter(|(first, end)| !is_partial || first < end),
         bytes: deletion.and_then(|deletion| deletion.bytes),
     });
-    found.heads = heads.collect();
-    let all: Option<Vec<_>> = deletions.into_iter().map(|(of, deletion)| Some((of, deletion?))).collect();
-    if is_predicted && let Some(all) = all {
-        let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
-        let each = || all.iter().map(|(_, deletion)| deletion);
-        if deletes_records || !compacts_sooner {
-            found.amount = AdminLoss {
-                bytes: each().map(|deletion| deletion.bytes).try_fold(0, add),
-                records: each().map(|deletion| Some(deletion.records)).try_fold(0, add),
-            };
-        }
-        let ranges = all.iter().map(|(of, deletion)| ((*of).clone(), deletion.range(deletion.records)));
-        found.ranges = Some(ranges.collect());
+    let mut loss = ConfigChangeLoss {
+        heads: heads.collect(),
+        notes: settings.notes(),
+        is_estimated: retention_bytes.is_some(),
+        is_partial,
+        compacts_sooner,
+        ..ConfigChangeLoss::default()
+    };
+    let answered = || deletions.values().flatten();
+    let deletes_records = answered().any(|deletion| deletion.records > 0);
+    // The totals need every partition. If a part of the effect is unknown, a count of zero is no all-clear.
+    if deletions.values().any(Option::is_none) || (is_partial && !deletes_records) {
+        return Ok(loss);
     }
-    Ok(found)
+    // If the change only makes the cleaner run sooner, the totals stay unknown instead of zero.
+    if deletes_records || !compacts_sooner {
+        let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
+        loss.amount.bytes = answered().map(|deletion| deletion.bytes).try_fold(0, add);
+        loss.amount.records = answered().map(|deletion| Some(deletion.records)).try_fold(0, add);
+    }
+    let ranges = deletions.keys().zip(answered());
+    let ranges = ranges.map(|(partition, deletion)| ((*partition).clone(), deletion.range(deletion.records)));
+    loss.ranges = Some(ranges.collect());
+    Ok(loss)
 }
 
-/// What the leader of a partition reports.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ReportedLeaderLog {
     pub(crate) start: Offset,
@@ -344,7 +346,7 @@ pub(crate) struct ReportedLeaderLog {
 
 impl ReportedLeaderLog {
     /// Returns the bytes beyond a size limit.
-    pub(crate) fn excess(&self, max_bytes: Option<u64>) -> u64 {
+    pub(crate) fn excess_bytes(&self, max_bytes: Option<u64>) -> u64 {
         max_bytes.map_or(0, |max| self.bytes.saturating_sub(max))
     }
 
@@ -359,14 +361,13 @@ impl ReportedLeaderLog {
 
     fn deletion(&self, max_bytes: Option<u64>, is_tiered: bool) -> LimitDeletion {
         let expired = self.records_before(self.first_kept);
-        let excess = self.excess(max_bytes);
+        let excess = self.excess_bytes(max_bytes);
         let on_disk = share_of(self.bytes, expired, self.records_before(self.end)).max(excess);
         let records = expired.max(self.records_in(excess));
         LimitDeletion { start: self.start, records, bytes: (!is_tiered).then_some(on_disk) }
     }
 }
 
-/// What is deleted from one partition.
 #[derive(Debug, Clone, Copy)]
 struct LimitDeletion {
     start: Offset,
@@ -381,7 +382,7 @@ impl LimitDeletion {
     }
 
     /// Returns the deleted offsets. Fewer bytes than one average record count as a record.
-    fn range_with_part(self) -> (Offset, Offset) {
+    fn range_rounded_up(self) -> (Offset, Offset) {
         self.range(self.records.max(u64::from(self.bytes > Some(0))))
     }
 }
@@ -396,18 +397,18 @@ pub(crate) async fn leader_logs(
     is_tiered: bool,
 ) -> Result<BTreeMap<TopicPartition, ReportedLeaderLog>, ClientError> {
     let firsts = match since {
-        Some(since) => client.first_since(leader, Timestamp(since), partitions).await?,
+        Some(since) => client.search_by_time(leader, Timestamp(since), partitions).await?,
         None => BTreeMap::new(),
     };
     let ends = client.known_offsets(leader, OffsetSpec::LogEnd, partitions).await?;
     let start = if is_tiered { OffsetSpec::LogStart } else { OffsetSpec::LocalLogStart };
     let starts = client.known_offsets(leader, start, partitions).await?;
-    let sizes = sizes(client, leader).await?;
+    let sizes = sizes_on_broker(client, leader).await?;
     let log = |partition: &TopicPartition| {
         let start = *starts.get(partition)?;
         let end = *ends.get(partition)?;
         // The count is an upper bound, so it is all records unless the search has shown less.
-        let first_kept = if since.is_some() { firsts.get(partition)?.latest(end).unwrap_or(end) } else { start };
+        let first_kept = if since.is_some() { firsts.get(partition)?.upper_bound(end).unwrap_or(end) } else { start };
         Some((partition.clone(), ReportedLeaderLog { start, end, bytes: *sizes.get(partition)?, first_kept }))
     };
     Ok(partitions.iter().filter_map(log).collect())
@@ -421,14 +422,14 @@ pub(super) async fn name_split_transactions(client: &Client, metadata: &ClusterM
     let with_offsets = loss.entries.iter().filter(|entry| entry.last_offset.is_some());
     let names: BTreeSet<&String> = with_offsets.map(|entry| &entry.partition).collect();
     let mut oldest = OldestOpen::new();
-    for (leader, mut partitions) in metadata.by_leader() {
+    for (leader, mut partitions) in metadata.partitions_by_leader() {
         partitions.retain(|partition| names.contains(&partition.to_string()));
-        for some in partitions.chunks(PARTITIONS_PER_REQUEST) {
-            oldest.extend(by_producers(client, leader, some).await);
+        for chunk in partitions.chunks(PARTITIONS_PER_REQUEST) {
+            oldest.extend(oldest_from_producers(client, leader, chunk).await);
         }
         partitions.retain(|partition| !oldest.contains_key(&partition.to_string()));
         if !partitions.is_empty() {
-            oldest.extend(by_stable_offsets(client, leader, &partitions).await);
+            oldest.extend(oldest_from_stable_offsets(client, leader, &partitions).await);
         }
     }
     for entry in &mut loss.entries {
@@ -441,29 +442,29 @@ pub(super) async fn name_split_transactions(client: &Client, metadata: &ClusterM
     }
 }
 
-async fn by_producers(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
+async fn oldest_from_producers(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
     let answers = client.open_transactions(leader, partitions).await.unwrap_or_default();
-    let known = answers.into_iter().filter_map(|(partition, answer)| {
+    let answered = answers.into_iter().filter_map(|(partition, answer)| {
         let oldest = answer.ok()?.into_iter().min_by_key(|open| open.start_offset);
         let oldest = oldest
             .map(|open| SplitTransaction { first_offset: open.start_offset, producer_id: Some(open.producer_id) });
         Some((partition.to_string(), oldest))
     });
-    known.collect()
+    answered.collect()
 }
 
 /// Finds the oldest open transactions by last stable offsets that are below the high watermark. Unlike the list of
 /// producers, that needs neither Kafka 2.8 nor the right to read the topic.
-async fn by_stable_offsets(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
+async fn oldest_from_stable_offsets(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
     // In the other order, records that arrive between the two requests would look like a transaction.
     let ends = client.known_offsets(leader, OffsetSpec::HighWatermark, partitions).await.unwrap_or_default();
     let stable = client.last_stable_offsets(leader, partitions).await.unwrap_or_default();
-    let known = stable.into_iter().filter_map(|(partition, answer)| {
+    let answered = stable.into_iter().filter_map(|(partition, answer)| {
         let first_offset = answer.ok()??;
         let is_open = first_offset < *ends.get(&partition)?;
         Some((partition.to_string(), is_open.then_some(SplitTransaction { first_offset, producer_id: None })))
     });
-    known.collect()
+    answered.collect()
 }
 
 #[cfg(test)]
@@ -477,36 +478,37 @@ mod tests {
             let entry = ConfigEntry {
                 value: Some((*value).to_owned()),
                 origin: ConfigOrigin::Topic,
-                weaker: (*key == "retention.ms").then(|| "604800000".to_owned()),
+                value_without_override: (*key == "retention.ms").then(|| "604800000".to_owned()),
             };
             ((*key).to_owned(), entry)
         };
         pairs.iter().map(entry).collect()
     }
 
-    fn limits(values: &BTreeMap<String, ConfigEntry>, changes: &[(&str, Option<&str>)]) -> Limits {
+    fn effect(values: &BTreeMap<String, ConfigEntry>, changes: &[(&str, Option<&str>)]) -> ChangeEffect {
         let change = |(key, value): &(&str, Option<&str>)| key_change(values, key, value.map(str::to_owned));
         let changes: Vec<_> = changes.iter().map(change).collect();
         let settings = ChangedSettings { values, changes: &changes };
-        settings.limits()
+        settings.effect()
     }
 
-    const SAME: Limits = Limits { time: None, size: None, is_partial: false, compacts_sooner: false };
-    const COMPACTS: Limits = Limits { compacts_sooner: true, ..SAME };
-    const UNKNOWN: Limits = Limits { is_partial: true, ..SAME };
-    const TIME: Limits = Limits { time: Some(5), ..SAME };
+    const SAME: ChangeEffect =
+        ChangeEffect { retention_ms: None, retention_bytes: None, is_partial: false, compacts_sooner: false };
+    const COMPACTS: ChangeEffect = ChangeEffect { compacts_sooner: true, ..SAME };
+    const UNKNOWN: ChangeEffect = ChangeEffect { is_partial: true, ..SAME };
+    const TIME: ChangeEffect = ChangeEffect { retention_ms: Some(5), ..SAME };
 
     #[test]
     fn a_longer_retention_deletes_nothing() {
         let topic = values(&[("cleanup.policy", "delete"), ("retention.ms", "9"), ("retention.bytes", "-1")]);
-        assert_eq!(limits(&topic, &[("retention.ms", Some("5"))]), TIME);
+        assert_eq!(effect(&topic, &[("retention.ms", Some("5"))]), TIME);
         for same in ["9", "10", "-1"] {
-            assert_eq!(limits(&topic, &[("retention.ms", Some(same))]), SAME);
+            assert_eq!(effect(&topic, &[("retention.ms", Some(same))]), SAME);
         }
         // Without the topic's own value, the broker's default of a week applies.
-        assert_eq!(limits(&topic, &[("retention.ms", None)]), SAME);
+        assert_eq!(effect(&topic, &[("retention.ms", None)]), SAME);
         // The broker reports no default for this key.
-        assert_eq!(limits(&topic, &[("retention.bytes", None)]), UNKNOWN);
+        assert_eq!(effect(&topic, &[("retention.bytes", None)]), UNKNOWN);
     }
 
     #[test]
@@ -518,8 +520,8 @@ mod tests {
                 ("retention.bytes", "-1"),
                 ("segment.ms", "9"),
             ]);
-            assert_eq!(limits(&topic, &[("segment.ms", Some("8"))]), want);
-            assert_eq!(limits(&topic, &[("segment.ms", Some("10"))]), SAME);
+            assert_eq!(effect(&topic, &[("segment.ms", Some("8"))]), want);
+            assert_eq!(effect(&topic, &[("segment.ms", Some("10"))]), SAME);
         }
     }
 
@@ -527,13 +529,13 @@ mod tests {
     fn a_topic_that_is_compacted_only_loses_nothing_by_retention() {
         let topic = values(&[("cleanup.policy", "compact"), ("retention.ms", "5"), ("retention.bytes", "-1")]);
         let both = [("retention.ms", Some("1")), ("retention.bytes", Some("0"))];
-        assert_eq!(limits(&topic, &both), SAME);
+        assert_eq!(effect(&topic, &both), SAME);
         // Adding delete to the policy activates the existing time limit.
         for policy in ["compact,delete", "delete"] {
-            let found = limits(&topic, &[("cleanup.policy", Some(policy))]);
+            let found = effect(&topic, &[("cleanup.policy", Some(policy))]);
             assert_eq!(found, TIME, "{policy}");
         }
-        let kept = limits(&topic, &[("cleanup.policy", Some("delete")), ("retention.ms", Some("-1"))]);
+        let kept = effect(&topic, &[("cleanup.policy", Some("delete")), ("retention.ms", Some("-1"))]);
         assert_eq!(kept, SAME);
     }
 
@@ -549,10 +551,10 @@ mod tests {
             ("compact", "min.compaction.lag.ms", "1", UNKNOWN),
             ("compact", "delete.retention.ms", "1", UNKNOWN),
             // The lag also rolls the active segment, whose records may have expired.
-            ("compact,delete", MAX_LAG, "8", Limits { compacts_sooner: true, ..TIME }),
+            ("compact,delete", MAX_LAG, "8", ChangeEffect { compacts_sooner: true, ..TIME }),
             ("delete", MAX_LAG, "8", SAME),
         ] {
-            assert_eq!(limits(&topic(policy), &[(key, Some(value))]), want, "{policy} {key}={value}");
+            assert_eq!(effect(&topic(policy), &[(key, Some(value))]), want, "{policy} {key}={value}");
         }
     }
 
@@ -560,7 +562,7 @@ mod tests {
     fn the_effect_of_enabling_compaction_is_unknown() {
         let topic = values(&[("cleanup.policy", "delete"), ("retention.ms", "9")]);
         for (policy, want) in [("compact", UNKNOWN), ("compact,delete", UNKNOWN), ("delete", SAME)] {
-            assert_eq!(limits(&topic, &[("cleanup.policy", Some(policy))]), want);
+            assert_eq!(effect(&topic, &[("cleanup.policy", Some(policy))]), want);
         }
     }
 
@@ -568,7 +570,7 @@ mod tests {
     fn local_limits_of_tiered_topics_lose_nothing() {
         let topic = values(&[("cleanup.policy", "delete"), ("remote.storage.enable", "true")]);
         let local = [("local.retention.ms", Some("1"))];
-        assert_eq!(limits(&topic, &local), SAME);
+        assert_eq!(effect(&topic, &local), SAME);
         let changes = [key_change(&topic, "retention.ms", Some("1".to_owned()))];
         let settings = ChangedSettings { values: &topic, changes: &changes };
         assert!(settings.notes()[0].starts_with("tiered"));

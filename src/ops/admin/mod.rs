@@ -18,5 +18,5 @@ pub(crate) mod plan;
 mod topic_limits;
 pub(crate) mod unread_records;
 
-pub(crate) use apply::MoveEnd;
+pub(crate) use apply::MoveWait;
 pub(crate) use commands::kafka_options;

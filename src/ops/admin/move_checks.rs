@@ -32,8 +32,8 @@ pub(crate) fn no_listener_refusal(
     to: &str,
 ) -> Option<OpError> {
     let state = match broker_state {
-        HostBrokerState::Running { how, .. } => format!("the broker is running ({how})"),
-        HostBrokerState::Unknown { why } => format!("the broker may be running ({why})"),
+        HostBrokerState::Running { evidence, .. } => format!("the broker is running ({evidence})"),
+        HostBrokerState::Unknown { reason } => format!("the broker may be running ({reason})"),
         HostBrokerState::Down => return None,
     };
     let message = format!("cannot move {partition}: {state}, and krescue cannot connect to it");

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use super::facts::topic_values;
+use super::facts::topic_config_entries;
 use crate::client::Client;
 use crate::engine::RouteStore;
 use crate::host::Host;
@@ -14,7 +14,7 @@ use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, OpError};
 use crate::plan::{AdminAction, AdminPlan, PendingLimit};
-use crate::present::route::limit_settings;
+use crate::present::route::limit_settings_text;
 use crate::terms::CommandLine;
 
 fn store(context: &Context) -> Result<RouteStore, OpError> {
@@ -22,7 +22,7 @@ fn store(context: &Context) -> Result<RouteStore, OpError> {
 }
 
 pub(crate) fn store_in(state_dir: &Path) -> RouteStore {
-    RouteStore::new(Pod::of_session().map_or(state_dir, |pod| pod.route_dir(state_dir)))
+    RouteStore::new(Pod::current().map_or(state_dir, |pod| pod.route_dir(state_dir)))
 }
 
 /// Returns the limits that wait for a broker of this host's cluster.
@@ -33,10 +33,10 @@ pub(crate) fn limits(context: &Context, host: &Host) -> Result<Vec<PendingLimit>
     }
 }
 
-/// Keeps `limits` in place of any earlier ones for their topics.
+/// Keeps `limits` in place of any earlier ones for their topics. `None`: the policy has no rule for this command.
 pub(crate) fn keep(context: &Context, host: &Host, limits: &[PendingLimit]) -> Result<(), OpError> {
     check_may_change(context, "a limit for after the start", None)?;
-    Ok(store(context)?.keep_limits(host.identity.cluster_id.as_deref(), limits)?)
+    Ok(store(context)?.save_limits(host.identity.cluster_id.as_deref(), limits)?)
 }
 
 /// Forgets the limit of `topic`. Returns whether it had one.
@@ -50,11 +50,9 @@ pub(super) fn forget_replaced(context: &Context, plan: &AdminPlan) -> Result<(),
     let store = store(context)?;
     let waiting = store.limits(plan.cluster_id()).unwrap_or_default();
     for part in plan.parts() {
-        if let AdminAction::TopicConfigs { topic, changes, .. } = &part.act
-            && waiting
-                .iter()
-                .any(|limit| limit.topic == *topic && changes.iter().any(|change| limit.value(&change.key).is_some()))
-        {
+        let AdminAction::TopicConfigs { topic, changes } = &part.act else { continue };
+        let shares_key = |limit: &PendingLimit| changes.iter().any(|change| limit.value(&change.key).is_some());
+        if waiting.iter().any(|limit| limit.topic == *topic && shares_key(limit)) {
             store.drop_limit(plan.cluster_id(), topic)?;
         }
     }
@@ -65,7 +63,7 @@ pub(super) fn forget_replaced(context: &Context, plan: &AdminPlan) -> Result<(),
 pub(crate) async fn unmet(client: &Client, limits: &[PendingLimit]) -> Option<Vec<PendingLimit>> {
     let mut unmet = Vec::new();
     for limit in limits {
-        let values = topic_values(client, &limit.topic).await.ok()?;
+        let values = topic_config_entries(client, &limit.topic).await.ok()?;
         if !limit.is_met(|key| values.get(key)?.value.as_deref()?.parse().ok()) {
             unmet.push(limit.clone());
         }
@@ -80,7 +78,7 @@ pub(crate) fn reminders(context: &Context, host: &Host) -> Vec<String> {
             CommandLine::retention().topic(&limit.topic).restore().after_start().with(&repeated_options(context));
         format!(
             "A limit waits for the broker: {}. The route sends it once the broker answers. To drop it, run: {drop}",
-            limit_settings(limit)
+            limit_settings_text(limit)
         )
     };
     match limits(context, host) {

@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::facts::{retention_check_interval, sizes, topic_values};
+use super::facts::{retention_check_interval, sizes_on_broker, topic_config_entries};
 use super::loss::{ChangedSettings, ConfigChangeLoss, has_policy};
 use super::unread_records::group_commits;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, ConfigResource, OffsetSpec};
@@ -15,17 +15,16 @@ use crate::context::clock;
 use crate::metadata::{ConfigKey, ConfigLevels, ConfigSource, SettingsTable};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{DeletionStart, GroupLag, LowerLimit};
-use crate::plan::preflight::agreed;
+use crate::plan::preflight::common_value;
 use crate::plan::{AdminAction, AdminChange, BytesByAge, KeyChange, Retained, TopicLimits, share_of};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
-const TIME: &str = "retention.ms";
-const SIZE: &str = "retention.bytes";
+const TIME_KEY: &str = "retention.ms";
+const SIZE_KEY: &str = "retention.bytes";
 /// The ages at which a log is measured. The mean rate alone would hide a recent flood.
 const AGES_MS: [u64; 5] = [60_000, 600_000, 3_600_000, 21_600_000, 86_400_000];
 
-/// What a leader reports about one partition.
-struct LeaderExtent {
+struct LeaderLogStats {
     start: Offset,
     high_watermark: Offset,
     /// The age of the first record. It is 0 for an empty partition, whose first record can arrive now.
@@ -33,61 +32,64 @@ struct LeaderExtent {
     bytes: Option<u64>,
 }
 
-type LeaderExtents = BTreeMap<TopicPartition, LeaderExtent>;
+type LeaderLogs = BTreeMap<TopicPartition, LeaderLogStats>;
 
 /// Estimates how much history a topic keeps before and after `plan`, if that changes one of its retention limits.
-pub(super) async fn retained(client: &Client, plan: &AdminChange) -> Option<Retained> {
+pub(super) async fn estimate_retained(client: &Client, plan: &AdminChange) -> Option<Retained> {
     let AdminAction::TopicConfigs { topic, changes } = &plan.act else {
         return None;
     };
-    changes.iter().find(|change| change.key == TIME || change.key == SIZE)?;
-    let mut values = topic_values(client, topic).await.ok()?;
+    if !changes.iter().any(|change| change.key == TIME_KEY || change.key == SIZE_KEY) {
+        return None;
+    }
+    let mut values = topic_config_entries(client, topic).await.ok()?;
     resolve_inherited(client, &mut values, changes).await;
     let settings = ChangedSettings { values: &values, changes };
-    let before = limits(["cleanup.policy", TIME, SIZE].map(|key| settings.before(key)))?;
-    let after = limits(["cleanup.policy", TIME, SIZE].map(|key| settings.after(key)))?;
+    let before = parse_limits(|key| settings.old_value(key))?;
+    let after = parse_limits(|key| settings.new_value(key))?;
     // Brokers do not report the size of the data in remote storage.
     let logs = if settings.is_tiered() { Vec::new() } else { measure(client, topic).await.unwrap_or_default() };
     Some(Retained {
         topic: topic.clone(),
         before: before.time_kept(&logs),
         after: after.time_kept(&logs),
-        bytes: after.space(&logs),
-        history_ms: logs.iter().flatten().map(|sample| sample.0).max(),
+        bytes: after.estimated_bytes(&logs),
+        history_ms: logs.iter().flatten().map(|(age_ms, _)| *age_ms).max(),
     })
 }
 
-fn limits([policy, ms, bytes]: [Option<&str>; 3]) -> Option<TopicLimits> {
-    if !has_policy(policy?, "delete") {
+fn parse_limits<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Option<TopicLimits> {
+    if !has_policy(value_of("cleanup.policy")?, "delete") {
         return Some(TopicLimits { ms: None, bytes: None });
     }
     // A negative limit means none.
-    Some(TopicLimits { ms: ms?.trim().parse().ok(), bytes: bytes?.trim().parse().ok() })
+    Some(TopicLimits { ms: value_of(TIME_KEY)?.trim().parse().ok(), bytes: value_of(SIZE_KEY)?.trim().parse().ok() })
 }
 
 /// Measures each partition that has records. Returns `None` unless all leaders answer.
 async fn measure(client: &Client, topic: &str) -> Option<Vec<BytesByAge>> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await.ok()?;
     let mut logs = Vec::new();
-    let mut led = 0;
-    for (leader, partitions) in metadata.by_leader() {
-        led += partitions.len();
-        logs.extend(measure_on(client, leader, &partitions).await?);
+    let mut led_count = 0;
+    for (leader, partitions) in metadata.partitions_by_leader() {
+        led_count += partitions.len();
+        logs.extend(measure_on_leader(client, leader, &partitions).await?);
     }
-    (led == metadata.partitions.len()).then_some(logs)
+    (led_count == metadata.partitions.len()).then_some(logs)
 }
 
-async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition]) -> Option<Vec<BytesByAge>> {
-    let oldest = client.timestamps(leader, OffsetSpec::Since(0), partitions).await.ok()?;
+/// Estimates the bytes that are younger than each of [`AGES_MS`] from offsets, as if all records were equally large.
+async fn measure_on_leader(client: &Client, leader: i32, partitions: &[TopicPartition]) -> Option<Vec<BytesByAge>> {
+    let oldest = client.record_timestamps(leader, OffsetSpec::FirstAtOrAfter(0), partitions).await.ok()?;
     let starts = client.known_offsets(leader, OffsetSpec::LocalLogStart, partitions).await.ok()?;
     let ends = client.known_offsets(leader, OffsetSpec::LogEnd, partitions).await.ok()?;
-    let sizes = sizes(client, leader).await.ok()?;
+    let sizes = sizes_on_broker(client, leader).await.ok()?;
     let now = clock::now().0;
-    let mut firsts = Vec::new();
+    let mut first_offsets = Vec::new();
     for age in AGES_MS {
         let since = now.saturating_sub_unsigned(age);
         if oldest.values().any(|record| record.0 < since) {
-            firsts.push((age, client.first_since(leader, Timestamp(since), partitions).await.ok()?));
+            first_offsets.push((age, client.search_by_time(leader, Timestamp(since), partitions).await.ok()?));
         }
     }
     let mut logs = Vec::new();
@@ -99,35 +101,35 @@ async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition])
         if records == 0 || bytes == 0 {
             continue;
         }
-        let whole = u64::try_from(now.saturating_sub(oldest.get(partition)?.0)).ok()?;
-        let younger = firsts.iter().filter(|(age, _)| *age < whole);
-        let younger = younger.map(|(age, firsts)| {
-            let first = firsts.get(partition)?.latest(end)?;
+        let log_age = u64::try_from(now.saturating_sub(oldest.get(partition)?.0)).ok()?;
+        let younger = first_offsets.iter().filter(|(age, _)| *age < log_age);
+        let younger = younger.map(|(age, first_offsets)| {
+            let first = first_offsets.get(partition)?.upper_bound(end)?;
             Some((*age, share_of(bytes, records_from(first), records)))
         });
-        logs.push(younger.chain([Some((whole, bytes))]).collect::<Option<_>>()?);
+        logs.push(younger.chain([Some((log_age, bytes))]).collect::<Option<_>>()?);
     }
     Some(logs)
 }
 
 /// For a change that makes `topic` keep less, returns when Kafka starts to delete and which groups lag. It also returns
 /// the groups' commits, so that the caller need not ask for them again. Any other change gives `None`.
-pub(super) async fn lower_limit(
+pub(super) async fn describe_lowered_limit(
     client: &Client,
     metadata: &ClusterMetadata,
     topic: &str,
     settings: &ChangedSettings<'_>,
     deleted: &ConfigChangeLoss,
 ) -> Result<Option<(LowerLimit, GroupCommits)>, ClientError> {
-    let lowers_retention = settings.lowers(TIME) || settings.lowers(SIZE);
+    let lowers_retention = settings.lowers_limit(TIME_KEY) || settings.lowers_limit(SIZE_KEY);
     if !lowers_retention && !settings.starts_compaction() && !deleted.compacts_sooner {
         return Ok(None);
     }
     let deletes_now = deleted.heads.iter().filter_map(|head| head.range).any(|(first, end)| first < end);
     // A search by time makes a leader read from the disk.
-    let needs_ages = settings.lowers(TIME) && !deletes_now;
-    let mut logs = LeaderExtents::new();
-    for (leader, partitions) in metadata.by_leader() {
+    let needs_ages = settings.lowers_limit(TIME_KEY) && !deletes_now;
+    let mut logs = LeaderLogs::new();
+    for (leader, partitions) in metadata.partitions_by_leader() {
         logs.extend(ask_leader(client, leader, partitions, settings, needs_ages).await.unwrap_or_default());
     }
     let partitions: Vec<TopicPartition> = metadata.partitions.keys().cloned().collect();
@@ -139,7 +141,7 @@ pub(super) async fn lower_limit(
     } else if settings.starts_compaction() || !lowers_retention {
         DeletionStart::NextCompaction
     } else if knows_all_logs {
-        later_start(settings, &logs).unwrap_or(DeletionStart::Unknown)
+        distance_to_limits(settings, &logs).unwrap_or(DeletionStart::Unknown)
     } else {
         DeletionStart::Unknown
     };
@@ -160,14 +162,20 @@ async fn ask_leader(
     partitions: Vec<TopicPartition>,
     settings: &ChangedSettings<'_>,
     needs_ages: bool,
-) -> Result<LeaderExtents, ClientError> {
+) -> Result<LeaderLogs, ClientError> {
     let starts = client.known_offsets(leader, OffsetSpec::LogStart, &partitions).await?;
     let ends = client.known_offsets(leader, OffsetSpec::HighWatermark, &partitions).await?;
-    let first_times =
-        if needs_ages { client.timestamps(leader, OffsetSpec::Since(0), &partitions).await? } else { BTreeMap::new() };
+    let first_times = if needs_ages {
+        client.record_timestamps(leader, OffsetSpec::FirstAtOrAfter(0), &partitions).await?
+    } else {
+        BTreeMap::new()
+    };
     // Brokers do not report the size of the data in remote storage.
-    let sizes =
-        if settings.lowers(SIZE) && !settings.is_tiered() { sizes(client, leader).await? } else { BTreeMap::new() };
+    let sizes = if settings.lowers_limit(SIZE_KEY) && !settings.is_tiered() {
+        sizes_on_broker(client, leader).await?
+    } else {
+        BTreeMap::new()
+    };
     let now = clock::now();
     let logs = partitions.into_iter().filter_map(|partition| {
         let start = *starts.get(&partition)?;
@@ -178,24 +186,24 @@ async fn ask_leader(
             Some(0)
         };
         let bytes = sizes.get(&partition).copied();
-        Some((partition, LeaderExtent { start, high_watermark, age_ms, bytes }))
+        Some((partition, LeaderLogStats { start, high_watermark, age_ms, bytes }))
     });
     Ok(logs.collect())
 }
 
 /// Returns how far the partitions are from the lowered limits, or `None` if that is unknown for one of them.
-fn later_start(settings: &ChangedSettings<'_>, logs: &LeaderExtents) -> Option<DeletionStart> {
-    let distance = |key: &str, measure: fn(&LeaderExtent) -> Option<u64>| -> Option<u64> {
-        let limit: u64 = settings.after(key)?.trim().parse().ok()?;
+fn distance_to_limits(settings: &ChangedSettings<'_>, logs: &LeaderLogs) -> Option<DeletionStart> {
+    let distance = |key: &str, measure: fn(&LeaderLogStats) -> Option<u64>| -> Option<u64> {
+        let limit: u64 = settings.new_value(key)?.trim().parse().ok()?;
         let measured: Vec<u64> = logs.values().map(measure).collect::<Option<_>>()?;
         Some(limit.saturating_sub(measured.into_iter().max()?))
     };
-    let after_ms = if settings.lowers(TIME) { Some(distance(TIME, |log| log.age_ms)?) } else { None };
-    let after_bytes = if settings.lowers(SIZE) { Some(distance(SIZE, |log| log.bytes)?) } else { None };
+    let after_ms = if settings.lowers_limit(TIME_KEY) { Some(distance(TIME_KEY, |log| log.age_ms)?) } else { None };
+    let after_bytes = if settings.lowers_limit(SIZE_KEY) { Some(distance(SIZE_KEY, |log| log.bytes)?) } else { None };
     Some(DeletionStart::Later { after_ms, after_bytes })
 }
 
-fn groups_behind(logs: &LeaderExtents, commits: &GroupCommits) -> Vec<GroupLag> {
+fn groups_behind(logs: &LeaderLogs, commits: &GroupCommits) -> Vec<GroupLag> {
     let mut by_group: BTreeMap<&str, u64> = BTreeMap::new();
     for (partition, log) in logs {
         for (group, committed) in commits.committed.get(partition).into_iter().flatten() {
@@ -221,23 +229,23 @@ pub(super) async fn resolve_inherited(
     changes: &[KeyChange],
 ) {
     let is_removed =
-        |key: &&ConfigKey| changes.iter().any(|change| change.key == key.topic && change.removes_own_value());
-    let keys: Vec<&ConfigKey> = ConfigKey::ALL.iter().filter(is_removed).collect();
-    let names: Vec<&str> = keys.iter().flat_map(|key| key.broker).map(|(name, _)| *name).collect();
+        |key: &&ConfigKey| changes.iter().any(|change| change.key == key.topic_key && change.removes_own_value());
+    let keys: Vec<&ConfigKey> = ConfigKey::USED_FOR_DECISIONS.iter().filter(is_removed).collect();
+    let names: Vec<&str> = keys.iter().flat_map(|key| key.broker_keys).map(|(name, _)| *name).collect();
     if names.is_empty() {
         return;
     }
     let mut brokers: Vec<BTreeMap<String, String>> = Vec::new();
-    for id in client.brokers() {
-        let Ok(entries) = client.configs_of(ConfigResource::Broker(id), &names).await else {
+    for id in client.broker_ids() {
+        let Ok(entries) = client.resource_configs(ConfigResource::Broker(id), &names).await else {
             return;
         };
         brokers.push(entries.into_iter().filter_map(|(name, entry)| Some((name, entry.value?))).collect());
     }
     for key in keys {
-        let each: Option<Vec<String>> = brokers.iter().map(|properties| inherited_from(properties, key)).collect();
-        if let (Some(entry), Some(each)) = (values.get_mut(key.topic), each) {
-            entry.weaker = strictest(key, each);
+        let by_broker: Option<Vec<String>> = brokers.iter().map(|properties| inherited_from(properties, key)).collect();
+        if let (Some(entry), Some(by_broker)) = (values.get_mut(key.topic_key), by_broker) {
+            entry.value_without_override = strictest(key, by_broker);
         }
     }
 }
@@ -245,15 +253,15 @@ pub(super) async fn resolve_inherited(
 /// Returns the value of `key` that a broker's reported `properties` give a topic. Kafka's default is no evidence.
 fn inherited_from(properties: &BTreeMap<String, String>, key: &ConfigKey) -> Option<String> {
     let levels = ConfigLevels { server_properties: properties, ..ConfigLevels::default() };
-    let settings = SettingsTable::new(&levels, BTreeMap::new(), BTreeMap::new()).of("");
-    let setting = settings.into_iter().find(|setting| setting.name == key.topic)?.in_force;
+    let settings = SettingsTable::new(&levels, BTreeMap::new(), BTreeMap::new()).topic_settings("");
+    let setting = settings.into_iter().find(|setting| setting.name == key.topic_key)?.effective;
     (setting.source != ConfigSource::Default).then_some(setting.value)
 }
 
 /// Returns the value that all brokers have. Of different retention limits, it returns the one that deletes the most.
 fn strictest(key: &ConfigKey, values: Vec<String>) -> Option<String> {
     if ![ConfigKey::RETENTION_MS, ConfigKey::RETENTION_BYTES].contains(key) {
-        return agreed(values);
+        return common_value(values);
     }
     let limits: Vec<i64> = values.iter().map(|value| value.parse().ok()).collect::<Option<_>>()?;
     // A negative limit means none.

@@ -6,10 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::loss::DeletedRanges;
-use crate::client::{Client, ClientError, ClusterMetadata, Committed, ListedGroup};
+use crate::client::{Client, ClientError, ClusterMetadata, CommittedOffset, ListedGroup};
 use crate::context::clock;
-use crate::mirror::{CopiedTo, MirrorClusterFacts, copied_to, hidden_mirrors, may_be_mirrored, unread_syncs};
-use crate::observe::mirror::read_copied;
+use crate::mirror::{
+    MirrorClusterFacts, MirrorProgress, hidden_mirrors, may_be_mirrored, mirror_progress, unread_syncs_topics,
+};
+use crate::observe::mirror::read_copy_progress;
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::{AdminMirrors, GroupBelow, MirrorBelow};
 use crate::terms::{Offset, TopicPartition};
@@ -30,11 +32,11 @@ pub(crate) struct GroupsBelow {
 }
 
 /// Returns the groups with a committed offset below a new log start offset. `cuts` is `None` if those are unknown.
-/// It asks for the commits unless they are `known`.
-pub(crate) async fn groups_below(
+/// It asks for the commits unless the caller has `fetched_commits`.
+pub(crate) async fn groups_behind_cuts(
     client: &Client,
     cuts: Option<&DeletedRanges>,
-    known: Option<GroupCommits>,
+    fetched_commits: Option<GroupCommits>,
 ) -> Result<GroupsBelow, ClientError> {
     let mut found = GroupsBelow::default();
     let Some(cuts) = cuts else {
@@ -42,12 +44,12 @@ pub(crate) async fn groups_below(
         found.unchecked.push(text.to_owned());
         return Ok(found);
     };
-    let cut = cuts.iter().filter(|(_, (start, cut))| cut > start);
-    let partitions: Vec<TopicPartition> = cut.map(|(partition, _)| partition.clone()).collect();
+    let losing = cuts.iter().filter(|(_, (start, cut))| cut > start);
+    let partitions: Vec<TopicPartition> = losing.map(|(partition, _)| partition.clone()).collect();
     if partitions.is_empty() {
         return Ok(found);
     }
-    let commits = match known {
+    let commits = match fetched_commits {
         Some(commits) => commits,
         None => group_commits(client, &partitions).await?,
     };
@@ -68,7 +70,7 @@ pub(crate) async fn groups_below(
 /// Returns what the groups of all brokers have committed in `partitions`. They are all known if `unread` is empty.
 pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]) -> Result<GroupCommits, ClientError> {
     let mut listed = all_commits(client, Some(partitions), &[]).await?;
-    listed.unread.append(&mut listed.share_groups);
+    listed.why_incomplete.append(&mut listed.share_groups);
     let mut found = GroupCommits::default();
     for (group, commits) in listed.groups {
         for commit in commits {
@@ -76,11 +78,11 @@ pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]
             groups.insert(group.id.clone(), commit.offset);
         }
     }
-    if listed.unread.is_empty() {
+    if listed.why_incomplete.is_empty() {
         found.read = listed.offsets_partitions.into_iter().collect();
         found.partitions = i32::try_from(found.read.len()).ok();
     }
-    found.unread = listed.unread;
+    found.unread = listed.why_incomplete;
     Ok(found)
 }
 
@@ -113,7 +115,7 @@ impl Readers {
     }
 
     /// Returns the offset before which every group has read `partition`, or a phrase that says why it is unknown.
-    pub(super) fn consumed(&self, partition: &TopicPartition, high_watermark: Offset) -> Result<Offset, String> {
+    pub(super) fn consumed_until(&self, partition: &TopicPartition, high_watermark: Offset) -> Result<Offset, String> {
         if let Some(why) = self.commits.unread.first() {
             return Err(format!("not all consumer groups are known: {why}"));
         }
@@ -135,15 +137,15 @@ impl Readers {
 /// The groups of all brokers.
 #[derive(Debug, Default)]
 pub(crate) struct ListedCommits {
-    pub(crate) groups: Vec<(ListedGroup, Vec<Committed>)>,
+    pub(crate) groups: Vec<(ListedGroup, Vec<CommittedOffset>)>,
     /// Why some groups are missing, one phrase each.
-    pub(crate) unread: Vec<String>,
+    pub(crate) why_incomplete: Vec<String>,
     /// A phrase for each share group, whose position is unknown.
     pub(crate) share_groups: Vec<String>,
     offsets_partitions: Vec<i32>,
 }
 
-/// Returns the commits of the `named` groups, or of all, in `partitions`, or in all.
+/// Returns the commits of the `named` groups in `partitions`. No names mean all groups, and `None` all partitions.
 pub(crate) async fn all_commits(
     client: &Client,
     partitions: Option<&[TopicPartition]>,
@@ -154,22 +156,24 @@ pub(crate) async fn all_commits(
         offsets_partitions: metadata.partitions.keys().map(|partition| partition.partition).collect(),
         ..ListedCommits::default()
     };
-    let leaderless = metadata.partitions.iter().filter(|(_, known)| known.leader.is_none());
-    found.unread.extend(leaderless.map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")));
+    let leaderless = metadata.partitions.iter().filter(|(_, state)| state.leader.is_none());
+    found
+        .why_incomplete
+        .extend(leaderless.map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")));
     let mut listing = client.all_groups().await;
-    found.unread.extend(listing.hidden);
+    found.why_incomplete.extend(listing.why_incomplete);
     // A request for all commits of a group silently leaves out the topics that the client may not describe.
     if partitions.is_none() && !client.sees_all_topics().await? {
         let text =
             "ACLs may hide topics and the commits in them: this client needs Describe on the cluster and on all topics";
-        found.unread.push(text.to_owned());
+        found.why_incomplete.push(text.to_owned());
     }
-    found.unread.extend(listing.failures.iter().map(|(_, error)| error.in_one_line()));
+    found.why_incomplete.extend(listing.failures.iter().map(|(_, error)| error.in_one_line()));
     listing.groups.retain(|(_, group)| named.is_empty() || named.contains(&group.id));
     for groups in listing.groups.chunk_by(|a, b| a.0 == b.0) {
         if let Some((broker, _)) = groups.get(MAX_GROUPS) {
             let more = groups.len() - MAX_GROUPS;
-            found.unread.push(format!("broker {broker} has {more} more groups that were not checked"));
+            found.why_incomplete.push(format!("broker {broker} has {more} more groups that were not checked"));
         }
         for (broker, group) in groups.iter().take(MAX_GROUPS) {
             if group.protocol_type == SHARE_PROTOCOL {
@@ -179,9 +183,9 @@ pub(crate) async fn all_commits(
                 ));
                 continue;
             }
-            match client.commits(*broker, &group.id, partitions).await {
+            match client.committed_offsets(*broker, &group.id, partitions).await {
                 Ok(commits) => found.groups.push((group.clone(), commits)),
-                Err(error) => found.unread.push(error.in_one_line()),
+                Err(error) => found.why_incomplete.push(error.in_one_line()),
             }
         }
     }
@@ -192,7 +196,7 @@ pub(crate) async fn all_commits(
 ///
 /// This includes mirrors that keep their offset syncs on another cluster. `cuts` is `None` if the deleted range is
 /// unknown.
-pub(crate) async fn mirrors_below(
+pub(crate) async fn mirrors_behind_cuts(
     client: &Client,
     topic: &str,
     cuts: Option<&DeletedRanges>,
@@ -200,27 +204,27 @@ pub(crate) async fn mirrors_below(
     if cuts.is_some_and(|cuts| cuts.values().all(|(start, cut)| cut <= start)) {
         return Ok(AdminMirrors::default());
     }
-    Ok(Mirrors::read(client, may_be_mirrored(topic)).await?.below(topic, cuts))
+    Ok(Mirrors::read(client, may_be_mirrored(topic)).await?.behind_cuts(topic, cuts))
 }
 
-/// What the cluster shows about its mirrors.
 pub(super) struct Mirrors {
     facts: MirrorClusterFacts,
-    copied: Vec<CopiedTo>,
+    progress: Vec<MirrorProgress>,
+    /// Whether ACLs may hide MirrorMaker 2's own topics.
     may_be_hidden: bool,
 }
 
 impl Mirrors {
-    /// Checks the ACLs only if `may_be_mirrored` holds for a topic in question.
+    /// Reads how far the mirrors have copied. It checks the ACLs only if a topic in question `may_be_mirrored`.
     pub(super) async fn read(client: &Client, may_be_mirrored: bool) -> Result<Self, ClientError> {
-        let facts = read_copied(client, clock::now()).await?;
+        let facts = read_copy_progress(client, clock::now()).await?;
         let may_be_hidden = may_be_mirrored && !client.sees_all_topics().await?;
-        Ok(Self { copied: copied_to(&facts), facts, may_be_hidden })
+        Ok(Self { progress: mirror_progress(&facts), facts, may_be_hidden })
     }
 
-    /// Works like [`mirrors_below`].
-    pub(super) fn below(&self, topic: &str, cuts: Option<&DeletedRanges>) -> AdminMirrors {
-        let mirrors = self.copied.iter().filter(|mirror| mirror.partitions.contains_key(topic));
+    /// Works like [`mirrors_behind_cuts`].
+    pub(super) fn behind_cuts(&self, topic: &str, cuts: Option<&DeletedRanges>) -> AdminMirrors {
+        let mirrors = self.progress.iter().filter(|mirror| mirror.last_copied.contains_key(topic));
         let mut unread = unreadable_mirrors(&self.facts, topic);
         if may_be_mirrored(topic) && self.may_be_hidden {
             let text = "ACLs may hide MirrorMaker 2's topics: this client may not describe every topic";
@@ -228,7 +232,7 @@ impl Mirrors {
         }
         let Some(cuts) = cuts else {
             unread.extend(mirrors.map(|mirror| {
-                let mirror = &mirror.mirror;
+                let mirror = &mirror.target_alias;
                 format!(
                     "the mirror to {mirror} copies {topic}, but it is unknown which records will be deleted and \
                      whether they were copied"
@@ -239,16 +243,16 @@ impl Mirrors {
         let mut below = Vec::new();
         for mirror in mirrors {
             for (partition, (start, cut)) in cuts {
-                let copied = mirror.copied(partition).flatten();
+                let copied = mirror.last_copied_offset(partition).flatten();
                 let first = copied.map_or(*start, |copied| copied.plus(1).max(*start));
                 let uncopied = u64::try_from(cut.0 - first.0).unwrap_or(0);
                 if uncopied > 0 {
                     below.push(MirrorBelow {
-                        mirror: mirror.mirror.clone(),
+                        mirror: mirror.target_alias.clone(),
                         partition: partition.clone(),
                         copied,
                         uncopied,
-                        last_sync: mirror.last_sync,
+                        last_sync: mirror.last_sync_at,
                     });
                 }
             }
@@ -263,13 +267,13 @@ fn unreadable_mirrors(facts: &MirrorClusterFacts, topic: &str) -> Vec<String> {
     if !may_be_mirrored(topic) {
         return Vec::new();
     }
-    let missing = unread_syncs(facts).into_iter();
+    let missing = unread_syncs_topics(facts).into_iter();
     let missing =
         missing.map(|partition| format!("no leader of {}-{} responded", partition.topic, partition.partition));
     let findings = facts.findings.iter().map(|finding| format!("{}: {}", finding.place, finding.text));
     let hidden = hidden_mirrors(facts).into_iter();
     let hidden = hidden
         .filter(|mirror| mirror.may_copy(topic))
-        .map(|hidden| format!("unknown whether {} has all of these records: {hidden}", hidden.mirror));
+        .map(|hidden| format!("unknown whether {} has all of these records: {hidden}", hidden.target_alias));
     findings.chain(missing).chain(hidden).collect()
 }

@@ -14,11 +14,13 @@ mod space;
 mod stale_files;
 
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
-pub(crate) use planning::{backup_place, check_real_clock, depends_on_given_time, reclaimable};
+pub(crate) use planning::{backup_volume, check_real_clock, depends_on_given_time, reclaimable_bytes};
 pub(crate) use remedies::KeyReading;
 pub(crate) use running_broker::{
-    files_request, is_served, remedies, remedies_for, remedy_command, served_remedies, spares_broker,
+    delete_files_request, is_served, proposed_remedies, remedies_for_request, remedy_command, spares_broker,
+    unranked_remedies,
 };
 pub(crate) use space::{
-    budgets, cleaned_up_topics, cleaner_shortages, offline_problems, refill_problems, space_needs, still_missing,
+    budgets, cleaned_up_topics, cleaner_shortages, offline_problems, refill_problems, space_needs,
+    still_missing_warning,
 };

@@ -1,7 +1,9 @@
 //! Collects what the command line and the dashboard show about a cleanup, which frees space on a volume.
 //!
 //! That *offer* has the ranked *candidates*, which are the things that can be deleted or moved, the warnings, and the
-//! *remedies* that only the operator can apply, such as growing the file system. A parameter `made` is the draft plan.
+//! *remedies* that only the operator can apply, such as growing the file system. A request for a number of bytes has
+//! one *part* for each volume, whose *budget* forecasts when that volume is full again. Other requests have no parts.
+//! The *draft* is the plan that was made from the selected candidates.
 
 use std::path::Path;
 
@@ -13,7 +15,7 @@ use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
-use crate::ops::volumes::usage::{self, growable};
+use crate::ops::volumes::usage::{self, growable_bytes};
 use crate::plan::cleanup::{
     Also, Choices, CleanupGoal, PartitionBytes, Remedy, SelectionObstacle, StaleProof, single_moves,
 };
@@ -30,25 +32,29 @@ use crate::terms::{CommandLine, TopicPartition, shell};
 /// Deleted files that a process keeps open are reported from this size on.
 const MIN_HELD_BYTES: u64 = 1 << 20;
 
-/// ext4 keeps about this part of itself, up to 16 MiB, whatever `tune2fs` says.
+/// ext4 reserves about this part of itself, up to `MAX_OWN_RESERVE` bytes, whatever `tune2fs` says.
 const OWN_RESERVE_DIVISOR: u64 = 40;
 const MAX_OWN_RESERVE: u64 = 16 << 20;
 
 impl CleanupInspection {
-    /// Returns what can be deleted from the volume of `dir`, what `made` selects, and what the next startup needs.
-    pub(crate) fn offer(&self, context: &Context, host: &Host, made: &CleanupDraft, dir: &Path) -> FreeOffer {
+    /// Returns what can be deleted from the volume of `dir`, what `draft` selects, and what the next startup needs.
+    pub(crate) fn offer(&self, context: &Context, host: &Host, draft: &CleanupDraft, dir: &Path) -> FreeOffer {
         let spec = &self.spec;
         let target = spec.goal.amount();
-        let mut notes = self.warnings.clone();
-        if !made.leftovers.is_empty() {
-            notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|topics| topics.text()));
+        let mut warnings = self.warnings.clone();
+        if !draft.leftovers.is_empty() {
+            warnings.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|topics| topics.text()));
         }
-        notes.extend(made.groups.gaps());
-        let volumes = self.parts.iter().map(|part| &part.others.budget).zip(self.gains(&self.selection, &self.choices));
-        let first_full = volumes
-            .filter(|(budget, _)| budget.wanted() > 0)
-            .min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
-        notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
+        warnings.extend(draft.groups.gaps_text());
+        let volumes = self
+            .parts
+            .iter()
+            .map(|part| &part.remedies.budget)
+            .zip(self.gains_by_volume(&self.selection, &self.choices));
+        let soonest_full = volumes
+            .filter(|(budget, _)| budget.goal_bytes() > 0)
+            .min_by_key(|(budget, gain)| budget.seconds_until_full(*gain).unwrap_or(u64::MAX));
+        warnings.extend(soonest_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
         if host.broker_state != HostBrokerState::Down && !spec.beside_broker {
             let offline = target.map_or_default(|target| {
                 let command = CommandLine::cleanup().free(target).on(dir).while_running();
@@ -57,65 +63,70 @@ impl CleanupInspection {
                     command.with(&planning_options(context))
                 )
             });
-            notes.push(format!("The broker is running. Stop it to apply this plan.{offline}"));
+            warnings.push(format!("The broker is running. Stop it to apply this plan.{offline}"));
         }
         let space = volume_facts(&[dir.to_owned()]);
         let needed = self.needs.iter().map(SpaceNeed::needed);
-        let other_replicas = |partition: &TopicPartition| Some((spec.replicas)(partition)?.elsewhere(spec.now));
+        let other_replicas = |partition: &TopicPartition| Some((spec.replicas)(partition)?.in_sync_text(spec.now));
         FreeOffer {
             dir: dir.to_owned(),
-            target: target.unwrap_or(0),
+            target_bytes: target.unwrap_or(0),
             space: space.into_iter().find_map(|facts| facts.space),
-            costless: Vec::new(),
-            deletions: ranked_deletions(&self.list(), &made.chosen, other_replicas),
-            kept: kept(made, &spec.goal),
-            startup_free: needed.max().unwrap_or(made.startup.free),
-            startup_reads: made.startup.reads,
-            copies_here: self.quarantine_on_same_volume(made).is_some(),
-            notes,
+            lossless_advice: Vec::new(),
+            deletions: ranked_deletions(&self.list(), &draft.chosen, other_replicas),
+            kept: kept_stale_files(draft, &spec.goal),
+            startup_free: needed.max().unwrap_or(draft.startup.free),
+            startup_read_bytes: draft.startup.reads,
+            is_quarantine_here: self.quarantine_on_same_volume(draft).is_some(),
+            warnings,
             at: context.now,
         }
     }
 
-    /// Adds the remedies for the requested amount that are not in the list. This can be slow: it inspects all processes.
+    /// Adds the remedies that only the operator can apply. This can be slow, because it inspects all processes.
     pub(crate) fn add_manual_remedies(&self, context: &Context, host: &Host, offer: &mut FreeOffer) {
         if let CleanupGoal::Free(1..) = self.spec.goal {
-            offer.costless = without_data_loss(context, host, &offer.dir);
+            offer.lossless_advice = manual_remedies(context, host, &offer.dir);
         }
     }
 
     /// Returns shorter retentions and the best moves as commands of their own, which only JSON lists.
-    pub(crate) fn single_commands(&self, target: u64) -> Vec<Remedy> {
-        let is_known = |partition: &TopicPartition| (self.spec.replicas)(partition).is_some();
+    pub(crate) fn standalone_remedies(&self, target: u64) -> Vec<Remedy> {
+        let has_known_replicas = |partition: &TopicPartition| (self.spec.replicas)(partition).is_some();
         let mut remedies = if target > 0 { self.shorter_retentions(target) } else { Vec::new() };
-        let sizes = self.files.partitions(&self.spec.on).map(|log| PartitionBytes {
+        let sizes = self.files.partitions_in(&self.spec.on).map(|log| PartitionBytes {
             log_dir: log.log_dir.to_owned(),
             partition: log.partition.clone(),
-            allocated: log.allocated,
+            allocated: log.allocated_bytes,
         });
-        remedies.extend(single_moves(&sizes.collect::<Vec<_>>(), &self.others.rooms, target, is_known));
+        remedies.extend(single_moves(
+            &sizes.collect::<Vec<_>>(),
+            &self.first_volume.destinations,
+            target,
+            has_known_replicas,
+        ));
         remedies
     }
 
-    /// Returns the risk class of one of the [`Self::single_commands`]: B if another broker has a copy of its partition,
+    /// Returns the risk class of one of the [`Self::standalone_remedies`]: B if another broker has a copy of its partition,
     /// and otherwise C, which stands for data loss.
-    pub(crate) fn command_class(&self, remedy: &Remedy) -> Class {
-        let evidence = remedy.partition().and_then(|(_, partition)| (self.spec.replicas)(partition));
+    pub(crate) fn standalone_class(&self, remedy: &Remedy) -> Class {
+        let evidence = remedy.removed_partition().and_then(|(_, partition)| (self.spec.replicas)(partition));
         let has_copy = evidence.is_some_and(|evidence| evidence.others_text().is_some());
         if has_copy { Class::B } else { Class::C }
     }
 
-    /// Returns the need of each volume, with the bytes that it still lacks once `made` is applied.
-    pub(crate) fn missing_after<'a>(&'a self, made: &'a CleanupDraft) -> impl Iterator<Item = (&'a SpaceNeed, u64)> {
-        let gains = self.gains(&self.selection, &self.choices);
+    /// Returns the need of each volume, with the bytes that it still lacks once `draft` is applied.
+    pub(crate) fn missing_after<'a>(&'a self, draft: &'a CleanupDraft) -> impl Iterator<Item = (&'a SpaceNeed, u64)> {
+        let gains = self.gains_by_volume(&self.selection, &self.choices);
         self.needs.iter().map(move |need| {
-            let dirs = made.made.plan.log_dirs.iter();
+            let dirs = draft.made.plan.log_dirs.iter();
             let dirs = dirs.filter(|dir| need.dirs.contains(&dir.path));
             let freed = dirs.flat_map(|dir| &dir.partitions).map(|log| match &log.verdict {
                 Verdict::Delete(deletion) => deletion.freed,
                 _ => 0,
             });
-            // Only a request for an amount can select a move or a replica.
+            // A part's gain includes moves and removed replicas. A request without parts frees only what it deletes.
             let mut parts = self.parts.iter().zip(&gains);
             let part = parts.find(|(part, _)| part.log_dirs.iter().all(|dir| need.dirs.contains(dir)));
             let gain = part.map_or_else(|| freed.sum(), |(_, gain)| *gain);
@@ -124,39 +135,41 @@ impl CleanupInspection {
     }
 
     /// Returns everything that can be deleted, so that the dashboard can select another amount without reading again.
-    pub(crate) fn candidates(&self, host: &Host, made: &CleanupDraft, dir: &Path) -> CleanupCandidates {
-        let holders = host.holders();
-        let elsewhere = made.logs.iter().map(|log| {
+    pub(crate) fn candidates(&self, host: &Host, draft: &CleanupDraft, dir: &Path) -> CleanupCandidates {
+        let holders = host.holders_lookup();
+        let elsewhere = draft.logs.iter().map(|log| {
             let text = cleanup_copies_text(holders(&log.topic_partition).is_sole_replica());
             (log.topic_partition.clone(), text.to_owned())
         });
         CleanupCandidates {
             dir: dir.to_owned(),
-            elsewhere: elsewhere.collect(),
-            leftovers: made.leftovers.clone(),
-            logs: made.logs.clone(),
+            other_replicas: elsewhere.collect(),
+            leftovers: draft.leftovers.clone(),
+            logs: draft.logs.clone(),
             uploaded: self.uploaded.clone(),
-            groups: made.groups.clone(),
+            groups: draft.groups.clone(),
             quarantine: self.spec.quarantine.clone(),
-            others: self.others.clone(),
-            missing: self.needs.iter().map(SpaceNeed::missing).sum(),
-            blocking: self.needs.iter().map(SpaceNeed::blocking).sum(),
+            others: self.first_volume.clone(),
+            missing_bytes: self.needs.iter().map(SpaceNeed::missing).sum(),
+            blocking_bytes: self.needs.iter().map(SpaceNeed::must_free).sum(),
         }
     }
 
-    /// Says how much can be freed and why no more, if that is less than was requested.
+    /// Says how much can be freed and why no more, if that is less than was requested. `Unproved` segments are not
+    /// proved safe to delete, and `is_served` means that the running broker still uses the volume.
     pub(crate) fn shortfall_text(&self) -> Option<String> {
-        let mut parts = self.parts.iter().zip(self.gains(&self.selection, &self.choices));
+        let mut parts = self.parts.iter().zip(self.gains_by_volume(&self.selection, &self.choices));
         let (part, _) = parts.find(|(part, gain)| *gain < part.goal.bytes)?;
-        let logs = self.logs.iter().chain(&self.unlisted).filter(|log| part.log_dirs.contains(&log.facts.log_dir));
+        let logs = self.logs.iter().chain(&self.unlisted_logs).filter(|log| part.log_dirs.contains(&log.facts.log_dir));
         let choices = Choices { topic: part.goal.topic.clone(), ..self.choices.clone() };
-        let compactions = part.others.remedies.iter().filter(|remedy| remedy.is_compaction());
-        let is_selected = |remedy: &&Remedy| self.selection.marked().any(|marked| marked.name() == remedy.name());
+        let compactions = part.remedies.remedies.iter().filter(|remedy| remedy.is_compaction());
+        let is_selected =
+            |remedy: &&Remedy| self.selection.marked().any(|marked| marked.row_name() == remedy.row_name());
         let unselected: Vec<&Remedy> = compactions.filter(|remedy| !is_selected(remedy)).collect();
-        let is_allowed = choices.also.contains(&Also::Compaction);
+        let may_compact = choices.also.contains(&Also::Compaction);
         let why = match self.list().obstacle(logs, &choices, &self.selection) {
-            _ if let Some(text) = unselected_compactions_text(&unselected, is_allowed) => text,
-            Some((SelectionObstacle::Unproved, ..)) if self.held_space().is_some() => {
+            _ if let Some(text) = unselected_compactions_text(&unselected, may_compact) => text,
+            Some((SelectionObstacle::Unproved, ..)) if self.held_space_warning().is_some() => {
                 "a link, a snapshot or a process keeps the segments in use.".to_owned()
             }
             Some((obstacle, topic, bytes)) => obstacle_text(obstacle, topic, bytes),
@@ -171,7 +184,7 @@ impl CleanupInspection {
         };
         let plan = &self.selection.plan;
         Some(match plan.freed {
-            0 if !unselected.is_empty() && !is_allowed => format!("Nothing is selected: {why}"),
+            0 if !unselected.is_empty() && !may_compact => format!("Nothing is selected: {why}"),
             0 => format!("Nothing can be freed: {why}"),
             freed => format!("Only {} can be freed, {} less than requested: {why}", bytes(freed), bytes(plan.missing)),
         })
@@ -179,8 +192,8 @@ impl CleanupInspection {
 }
 
 /// Returns the stale files that are not deleted, each with the reason.
-fn kept(made: &CleanupDraft, goal: &CleanupGoal) -> Vec<KeptLeftover> {
-    let requested = made.leftovers.iter().filter(|leftover| match goal {
+fn kept_stale_files(draft: &CleanupDraft, goal: &CleanupGoal) -> Vec<KeptLeftover> {
+    let requested = draft.leftovers.iter().filter(|leftover| match goal {
         CleanupGoal::Leftovers | CleanupGoal::Free(_) | CleanupGoal::Marked(_) => true,
         CleanupGoal::Strays => leftover.kind == UsageKind::StrayDirs,
         CleanupGoal::PastRetention(_) | CleanupGoal::Shorten { .. } => false,
@@ -193,15 +206,15 @@ fn kept(made: &CleanupDraft, goal: &CleanupGoal) -> Vec<KeptLeftover> {
             }
             _ => return None,
         };
-        Some(KeptLeftover { dir_name: leftover.dir_name.clone(), allocated: leftover.allocated, why })
+        Some(KeptLeftover { dir_name: leftover.dir_name.clone(), allocated_bytes: leftover.allocated, why })
     });
     kept.collect()
 }
 
-/// Returns the remedies that gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
-/// operator to run.
-pub(super) fn without_data_loss(context: &Context, host: &Host, dir: &Path) -> Vec<Finding> {
-    let report = VolumeReport::of(usage::with_failures(host, &[]), &[], context.now, 100);
+/// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data, as commands for the operator.
+pub(super) fn manual_remedies(context: &Context, host: &Host, dir: &Path) -> Vec<Finding> {
+    // No logged failures and no earlier samples (`&[]`) are needed here. A volume counts as full at 100%.
+    let report = VolumeReport::of(usage::volumes_with_problems(host, &[]), &[], context.now, 100);
     let is_dir = |row: &&VolumeRow| dir.canonicalize().ok() == row.facts.dir.canonicalize().ok();
     let rows = report.rows.iter().filter(is_dir);
     rows.flat_map(file_system_advice).collect()
@@ -212,33 +225,33 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     let advice = |text: String, next: String| Finding::new(FindingCode::Volume, Severity::Routine, text).next(next);
     let facts = &row.facts;
     let source = shell::quote_display(facts.source.as_deref().unwrap_or_default());
-    let fs = facts.fs_type.as_deref().unwrap_or_default();
+    let fs_type = facts.fs_type.as_deref().unwrap_or_default();
     let mount = shell::quote(facts.mount_point.clone().unwrap_or_default());
     let mut found = Vec::new();
     if let Some(space) = facts.space
-        && fs.starts_with("ext")
+        && fs_type.starts_with("ext")
         && space.reserved() > (space.total / OWN_RESERVE_DIVISOR).min(MAX_OWN_RESERVE)
     {
         let text =
             format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved()));
         found.push(advice(text, format!("tune2fs -m 0 {source}")));
     }
-    if let Some(growable) = growable(row) {
-        let command = match fs {
+    if let Some(growable) = growable_bytes(row) {
+        let command = match fs_type {
             "xfs" => format!("xfs_growfs {mount}"),
             "btrfs" => format!("btrfs filesystem resize max {mount}"),
             _ => format!("resize2fs {source}"),
         };
         found.push(advice(format!("the device is {} larger than its file system", bytes(growable)), command));
     }
-    if fs == "tmpfs" {
+    if fs_type == "tmpfs" {
         let text = "a tmpfs can be enlarged while it is mounted".to_owned();
         found.push(advice(text, format!("mount -o remount,size=SIZE {mount}")));
     }
     for held in facts.held.iter().filter(|held| held.allocated >= MIN_HELD_BYTES) {
-        let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
-        let next = if held.has_segment() || open.iter().any(DeletedSegment::is_served) {
-            OpenDeletedFiles::save_first()
+        let open_segments = DeletedSegment::find_unlinked(held.pid, std::slice::from_ref(&facts.dir));
+        let next = if held.has_segment() || open_segments.iter().any(DeletedSegment::is_served) {
+            OpenDeletedFiles::save_first_advice()
         } else if held.has_renamed_segment() {
             "Kafka closes the segments that it has deleted after file.delete.delay.ms; restart it only if they stay"
                 .to_owned()

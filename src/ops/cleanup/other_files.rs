@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::disk::{
-    HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, deletable_files, pool_of, users_in,
+    HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, deletable_files, pool_id_of, users_in,
 };
 use crate::engine::{JobOutcome, list_backups};
 use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile};
@@ -24,22 +24,22 @@ use crate::terms::Order;
 /// The most rows of files in a list.
 const MAX_ROWS: usize = 20;
 const MAX_WARNINGS: usize = 2;
-/// On a volume that is mounted here, a file of an unknown kind probably belongs to another program.
+/// On a volume with one of these mount points, a file of an unknown kind probably belongs to another program.
 const SHARED_MOUNTS: [&str; 9] = ["/", "/dev/shm", "/home", "/opt", "/srv", "/tmp", "/usr", "/var", "/var/lib"];
-/// Kafka's own files are among those with these endings.
+/// A file of an unknown kind with one of these endings may be Kafka's own, so it is not listed.
 const KAFKA_ENDINGS: [&str; 5] = [".log", "index", ".snapshot", "checkpoint", ".jar"];
 
 /// Returns the finished backups on the volume of `dir`, largest first. An unfinished job still needs its backup.
-pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
+pub(super) fn backup_remedies(context: &Context, dir: &Path) -> Vec<Remedy> {
     let state_dir = context.settings.state_dir.as_ref();
     let all = state_dir.and_then(|dir| list_backups(&dir.value, context.now).ok());
     let here = all.into_iter().flatten().filter(|backup| {
-        matches!(backup.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
-            && pool_of(&backup.dir) == pool_of(dir)
+        matches!(backup.outcome, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
+            && pool_id_of(&backup.dir) == pool_id_of(dir)
     });
     let remedies = here.map(|backup| {
         let freed = backup.freed_bytes();
-        Remedy::new(RemedyAction::Backup { plan: backup.plan, dir: backup.dir, at: backup.at }, freed)
+        Remedy::new(RemedyAction::Backup { plan: backup.id, dir: backup.dir, at: backup.created_at }, freed)
     });
     let mut remedies: Vec<Remedy> = remedies.filter(|remedy| remedy.freed > 0).collect();
     remedies.order_by_key(|remedy| Reverse(remedy.freed));
@@ -51,45 +51,51 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
 pub(super) struct OtherFiles {
     /// Those that no process has open: first those that krescue recognizes and then the others, each largest first.
     pub(super) remedies: Vec<Remedy>,
+    /// A large file that a program still uses. krescue does not delete it, but may ask the operator about it.
     pub(super) in_use: Option<FileInUse>,
 }
 
 /// Lists the other files on the volume of `dir`.
 ///
 /// `warnings` gets a sentence for the largest files whose deletion would free nothing.
-pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> OtherFiles {
+pub(super) fn other_files_on(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> OtherFiles {
     let Ok(Volume { mount_point, .. }) = Volume::of(dir) else {
         return OtherFiles::default();
     };
-    let real = |path: &PathBuf| path.canonicalize().ok();
-    let log_dirs: Vec<_> = host.guarded.iter().filter_map(real).collect();
+    let canonical = |path: &PathBuf| path.canonicalize().ok();
+    let log_dirs: Vec<_> = host.guarded_dirs.iter().filter_map(canonical).collect();
     let state_dir = context.settings.state_dir.as_ref().map(|dir| dir.value.clone());
-    let quarantine = context.quarantine(&host.log_dirs).ok().flatten();
-    let own: Vec<_> = state_dir.iter().chain(&quarantine).filter_map(real).collect();
+    let quarantine = context.quarantine_dir(&host.log_dirs).ok().flatten();
+    let krescue_dirs: Vec<_> = state_dir.iter().chain(&quarantine).filter_map(canonical).collect();
     let is_shared = SHARED_MOUNTS.iter().any(|mount| mount_point == Path::new(mount));
     let broker = BrokerFiles::new(&log_dirs);
-    let mut found = deletable_files(&mount_point, &log_dirs, &own, host.launch.container_data(&mount_point, &log_dirs));
+    let container_data = host.launch.container_data(&mount_point, &log_dirs);
+    let mut found = deletable_files(&mount_point, &log_dirs, &krescue_dirs, container_data);
     broker.separate_other_logs(&mut found);
-    let (logs, mut single): (Vec<_>, Vec<_>) = found.into_iter().partition(|file| file.kind == OtherFileKind::OldLogs);
+
+    // The rotated logs of a directory make one row together. Each `single` file is a row of its own.
+    let is_rotated_log = |file: &OtherFile| file.kind == OtherFileKind::OldLogs;
+    let (logs, mut single): (Vec<_>, Vec<_>) = found.into_iter().partition(is_rotated_log);
     let in_use = if is_shared { None } else { largest_in_use(&single) };
     single.retain(|file| {
         let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| file.name.ends_with(end));
         file.kind != OtherFileKind::Unknown || !may_be_needed
     });
+    // A file with another hard link frees nothing. A few of those stay in the list to get a warning.
     let linked: Vec<_> = single.extract_if(.., |file| file.links > 1).collect();
     single.order_by_key(|file| !broker.recognizes(file));
     single.truncate(MAX_ROWS);
     single.extend(linked.into_iter().take(MAX_WARNINGS));
     single.order_by_key(|file| Reverse(file.allocated));
-    // The garbage collector's current log can have the name of a rotated one.
+    // The logs are checked too: the JVM's current GC log can have the name of a rotated one, and is still open.
     single.extend(logs);
-    warnings.extend(discount_held(&mount_point, &mut single));
-    let (mut logs, mut single): (Vec<_>, Vec<_>) =
-        single.into_iter().partition(|file| file.kind == OtherFileKind::OldLogs);
+    warnings.extend(discount_space_in_use(&mount_point, &mut single));
+    let (mut logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(is_rotated_log);
     drop_open_files(&mut single);
-    // A rotated log can be the only evidence of a loss. A session that cannot delete it need not store that.
+    // A rotated log can be the only evidence that records were lost, so krescue stores those losses before it offers
+    // the log for deletion. A read-only session deletes nothing, and skips that.
     if !logs.is_empty()
-        && context.forbidden().is_none()
+        && context.read_only_reason().is_none()
         && let Err(error) = store_losses(context, host)
     {
         logs.retain(|log| !is_broker_log(&log.name));
@@ -98,19 +104,20 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
             "The broker's rotated logs stay, because the losses that they show were not stored: {cause}."
         ));
     }
-    let mut by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
+    let mut logs_by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
     for log in logs {
-        by_dir.entry(log.dir.clone()).or_default().push(log);
+        logs_by_dir.entry(log.dir.clone()).or_default().push(log);
     }
-    let groups = single.into_iter().map(|file| vec![file]);
-    let remedies = groups.chain(by_dir.into_values()).filter_map(|files| remedy_of(files, &broker));
+    let single_rows = single.into_iter().map(|file| vec![file]);
+    let remedies = single_rows.chain(logs_by_dir.into_values()).filter_map(|files| remedy_for_files(files, &broker));
     let mut remedies: Vec<Remedy> = remedies.filter(|remedy| remedy.freed >= MIN_RECLAIMABLE_BYTES).collect();
     remedies.order_by_key(|remedy| (remedy.is_unrecognized(), Reverse(remedy.freed)));
     remedies.truncate(MAX_ROWS);
     OtherFiles { remedies, in_use }
 }
 
-/// Returns the largest of the `files` if it is a current log, or if a process has it open.
+/// Returns the largest of the `files` if a process has it open, or if it is a `*.log` that a program may write to.
+/// Segments and files with several hard links do not count.
 fn largest_in_use(files: &[OtherFile]) -> Option<FileInUse> {
     let may_be_segment = |file: &OtherFile| matches!(PartitionFile::parse(&file.name), PartitionFile::Segment { .. });
     let largest =
@@ -123,7 +130,7 @@ fn largest_in_use(files: &[OtherFile]) -> Option<FileInUse> {
     Some(FileInUse { path, bytes: largest.allocated })
 }
 
-/// Decides which files are the broker's own dumps and rotated logs. Only those may be part of a next step.
+/// Recognizes the broker's own dumps and rotated logs by their name, and by their owner or their place in a log dir.
 struct BrokerFiles<'a> {
     log_dirs: &'a [PathBuf],
     /// The users as which the broker has written to its log dirs.
@@ -161,7 +168,7 @@ impl<'a> BrokerFiles<'a> {
 }
 
 /// Lowers each size to what the deletion frees, and drops the files whose space stays in use. Returns their warnings.
-fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
+fn discount_space_in_use(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
     let mut warnings = Vec::new();
     if files.is_empty() {
         return warnings;
@@ -195,18 +202,18 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
 fn drop_open_files(files: &mut Vec<OtherFile>) {
     let path = |file: &OtherFile| file.dir.join(&file.name);
     while !files.is_empty() {
-        // Each process is reported with one file.
+        // `users_in` reports only one open file of each process, so the loop asks until it finds no more.
         let users = users_in(&files.iter().map(path).collect::<Vec<_>>());
-        let before = files.len();
+        let old_count = files.len();
         files.retain(|file| users.iter().all(|user| user.file != path(file)));
-        if files.len() == before {
+        if files.len() == old_count {
             return;
         }
     }
 }
 
 /// Returns the row for files of one kind in one directory.
-fn remedy_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Remedy> {
+fn remedy_for_files(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Remedy> {
     let first = files.first().filter(|file| file.dir.to_str().is_some())?;
     let dir = first.dir.clone();
     let kind = first.kind;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::inspection::{CleanupInspection, cleanup_spec};
 use super::remedies::plan_moves;
-use crate::disk::{VolumeSpace, pool_of};
+use crate::disk::{VolumeSpace, pool_id_of};
 use crate::engine::{CleanupDraft, EngineError, add_moves, make_cleanup, moves_a_log_start};
 use crate::host::Host;
 use crate::log::{Finding, Severity, UsageKind};
@@ -40,7 +40,8 @@ fn backup_refusal(obstacle: BackupObstacle, quarantine: &Path, has_moves: bool) 
 impl CleanupInspection {
     /// Returns the plan without its moves, and without checking where the backup goes. The result is for display only.
     pub(crate) fn preview(&self) -> Result<CleanupDraft, EngineError> {
-        let mut draft = self.files.draft(&self.disk, &self.spec, &self.selection, self.groups.clone())?;
+        let mut draft = self.files.draft_plan(&self.disk, &self.spec, &self.selection, self.groups.clone())?;
+        // While the broker serves the volume, the plan may delete only files that are outside Kafka's partitions.
         if self.is_served {
             for dir in &mut draft.made.plan.log_dirs {
                 *dir = dir.outside_part();
@@ -49,25 +50,24 @@ impl CleanupInspection {
         Ok(draft)
     }
 
-    /// Makes the plan.
-    ///
-    /// A backup on the volume to be freed is refused, with one exception. What loses nothing is deleted without a backup if
-    /// the operator did not choose the quarantine. A plan with a move or a compaction never has a backup.
+    /// Makes the plan. If the backup would go to the volume to be freed, it refuses the plan, unless the plan loses
+    /// nothing and the operator did not choose the quarantine. Such a plan, and one with a move or a compaction, gets
+    /// no backup. The latter is refused if it also deletes data that Kafka would have kept.
     pub(crate) fn plan(&mut self, context: &Context, host: &Host) -> Result<CleanupDraft, OpError> {
-        let mut made = self.preview()?;
+        let mut draft = self.preview()?;
         let moves = plan_moves(context, host, self.selection.marked())?;
         if let Some(dir) = &self.spec.quarantine {
             let backup = CleanupBackup {
-                is_needed: context.settings.quarantine.is_some() || self.needs_backup(&made),
-                deletes_kept_data: made.made.plan.deletes_kept_data(),
+                needs_waiver: context.settings.quarantine.is_some() || self.needs_backup(&draft),
+                deletes_kept_data: draft.made.plan.deletes_kept_data(),
                 has_no_undo: self.selection.marked().any(Remedy::has_no_undo),
-                has_room: self.quarantine_on_same_volume(&made).is_none(),
+                has_room: self.quarantine_on_same_volume(&draft).is_none(),
             };
             let is_kept = backup.is_kept().map_err(|obstacle| backup_refusal(obstacle, dir, moves.is_some()))?;
             if !is_kept {
                 self.spec.quarantine = None;
-                drop(made);
-                made = self.preview()?;
+                drop(draft);
+                draft = self.preview()?;
             }
         }
         if let Some(moves) = moves {
@@ -76,63 +76,68 @@ impl CleanupInspection {
                     return Err(OpError::refused(format!("cannot move {}: {cause}", log.dir_name)));
                 }
             }
-            add_moves(&mut made.made.plan, moves);
-            self.files.held.discount_moves(&mut made.made.plan);
+            add_moves(&mut draft.made.plan, moves);
+            // A move does not free the files that something else still holds, such as a process that has them open.
+            self.files.held_space.discount_moves(&mut draft.made.plan);
         }
-        self.add_segment_sizes(&mut made);
-        Ok(made)
+        self.add_segment_sizes(&mut draft);
+        Ok(draft)
     }
 
     /// Adds the `segment.bytes` that fits to one partition of each topic that needs it, for the report after the job.
-    fn add_segment_sizes(&self, made: &mut CleanupDraft) {
+    fn add_segment_sizes(&self, draft: &mut CleanupDraft) {
         let mut sizes = segment_size_findings(&self.logs, &self.spec.on);
-        for log in made.made.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
+        for log in draft.made.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
             let finding = log.topic_partition.as_ref().and_then(|partition| sizes.remove(partition.topic.as_str()));
             log.findings.extend(finding.map(|finding| Finding { severity: Severity::Routine, ..finding }));
         }
     }
 
-    /// Checks whether the operator must give up the backup explicitly.
-    fn needs_backup(&self, made: &CleanupDraft) -> bool {
-        moves_a_log_start(&made.chosen)
-            || made.made.plan.deletes_kept_data()
-            || self.selection.also().contains(&Also::Replicas)
+    /// Checks whether the operator must give up the backup explicitly: the plan deletes segments that are not in tiered
+    /// storage, other data that Kafka would have kept, or a whole replica.
+    fn needs_backup(&self, draft: &CleanupDraft) -> bool {
+        moves_a_log_start(&draft.chosen)
+            || draft.made.plan.deletes_kept_data()
+            || self.selection.also_kinds().contains(&Also::Replicas)
     }
 
-    /// Returns the quarantine dir if it is on a volume that `made` frees, or may free by another selection.
-    pub(super) fn quarantine_on_same_volume(&self, made: &CleanupDraft) -> Option<&Path> {
+    /// Returns the quarantine dir if it is on a volume that `draft` frees. If the operator selects from a list of
+    /// remedies, every requested log dir counts, even one in which nothing is selected yet.
+    pub(super) fn quarantine_on_same_volume(&self, draft: &CleanupDraft) -> Option<&Path> {
         let dir = self.spec.quarantine.as_deref()?;
         let has_steps = |log_dir: &&PathBuf| {
-            let mut planned = made.made.plan.log_dirs.iter().filter(|dir| dir.path == **log_dir);
+            let mut planned = draft.made.plan.log_dirs.iter().filter(|dir| dir.path == **log_dir);
             planned.any(|dir| dir.partitions.iter().any(|log| !log.steps.is_empty()))
         };
-        let is_list = self.spec.goal.has_list();
-        let freed = self.spec.on.iter().filter(|dir| is_list || has_steps(dir));
-        place_of(dir, &self.spec.on).shares_volume_with(freed).then_some(dir)
+        let is_for_amount = self.spec.goal.has_list();
+        let dirs_to_free = self.spec.on.iter().filter(|dir| is_for_amount || has_steps(dir));
+        volume_of_quarantine(dir, &self.spec.on).shares_volume_with(dirs_to_free).then_some(dir)
     }
 }
 
-fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupVolume {
+/// Returns the free space of the quarantine's volume, and the `log_dirs` on it. The quarantine need not exist yet.
+fn volume_of_quarantine(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupVolume {
     let Some(existing) = quarantine.ancestors().find(|path| path.exists()) else {
         return BackupVolume::default();
     };
     BackupVolume {
         free: VolumeSpace::of(existing).map_or(0, |space| space.free),
-        log_dirs: log_dirs.iter().filter(|dir| pool_of(dir) == pool_of(existing)).cloned().collect(),
+        log_dirs: log_dirs.iter().filter(|dir| pool_id_of(dir) == pool_id_of(existing)).cloned().collect(),
     }
 }
 
-pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupVolume {
-    let Ok(Some(dir)) = context.quarantine(&host.log_dirs) else {
+/// Returns the space that a backup may use, and the log dirs that share its volume.
+pub(crate) fn backup_volume(context: &Context, host: &Host) -> BackupVolume {
+    let Ok(Some(dir)) = context.quarantine_dir(&host.log_dirs) else {
         return BackupVolume::default();
     };
-    let place = place_of(&dir, &host.log_dirs);
-    BackupVolume { free: usable_bytes(context, &dir, place.free), ..place }
+    let volume = volume_of_quarantine(&dir, &host.log_dirs);
+    BackupVolume { free: usable_bytes(context, &dir, volume.free), ..volume }
 }
 
 /// Refuses to apply a cleanup with `--now`.
 pub(crate) fn check_real_clock(context: &Context) -> Result<(), OpError> {
-    if !context.now_given {
+    if !context.is_now_given {
         return Ok(());
     }
     Err(OpError::refused(
@@ -141,16 +146,17 @@ pub(crate) fn check_real_clock(context: &Context) -> Result<(), OpError> {
     .hint("Remove --now to apply the cleanup, or remove --apply to preview it for that time."))
 }
 
-/// Checks whether a plan deletes records by the time given with `--now`. Such a plan is a preview and must not be stored.
-pub(crate) fn depends_on_given_time(context: &Context, made: &CleanupDraft) -> bool {
-    context.now_given && context.whose == DataOrigin::Broker && made.made.plan.class() > Some(Class::A)
+/// Checks whether `--now` is given and the plan deletes records (above `Class::A`) of a real broker, not of a demo.
+/// Such a plan is only a preview, and must not be stored.
+pub(crate) fn depends_on_given_time(context: &Context, draft: &CleanupDraft) -> bool {
+    context.is_now_given && context.data_origin == DataOrigin::Broker && draft.made.plan.class() > Some(Class::A)
 }
 
 /// Returns for each log dir the bytes that `cleanup --leftovers` would free. A dir that cannot be checked is left out.
-pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]) -> BTreeMap<PathBuf, u64> {
-    let prove = |facts: &VolumeFacts| {
+pub(crate) fn reclaimable_bytes(context: &Context, host: &Host, volumes: &[VolumeFacts]) -> BTreeMap<PathBuf, u64> {
+    let reclaimable_in = |facts: &VolumeFacts| {
         let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });
-        if facts.problems.iter().any(is_missing) || host.is_foreign_dir(&facts.dir) {
+        if facts.problems.iter().any(is_missing) || host.lacks_kafka_files(&facts.dir) {
             return None;
         }
         let is_stale = |kind: UsageKind| kind.is_leftover() || kind == UsageKind::IndexCache;
@@ -161,13 +167,13 @@ pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]
         let mut spec = cleanup_spec(context, host, &request).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];
-        let made = make_cleanup(host.disk(), &spec).ok()?;
-        let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
-        let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
-        let chosen = made.chosen.stale.iter().filter_map(|at| made.leftovers.get(*at));
-        let here = chosen.filter(|log| !elsewhere.contains(&log.dir_name));
+        let draft = make_cleanup(host.disk(), &spec).ok()?;
+        let on_other_volumes = facts.usage.logs.iter().filter(|log| log.elsewhere);
+        let on_other_volumes: BTreeSet<&String> = on_other_volumes.map(|log| &log.name).collect();
+        let chosen = draft.chosen.stale.iter().filter_map(|at| draft.leftovers.get(*at));
+        let here = chosen.filter(|log| !on_other_volumes.contains(&log.dir_name));
         Some(here.map(|log| log.allocated).sum())
     };
-    let proved = |facts: &VolumeFacts| Some((facts.dir.clone(), prove(facts)?));
-    walked.iter().filter_map(proved).collect()
+    let with_dir = |facts: &VolumeFacts| Some((facts.dir.clone(), reclaimable_in(facts)?));
+    volumes.iter().filter_map(with_dir).collect()
 }

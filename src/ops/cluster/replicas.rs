@@ -10,8 +10,8 @@ use crate::check::cluster_facts::ClusterFacts;
 use crate::client::{Client, ClientError};
 use crate::format::argument::parse_partition;
 use crate::host::{cluster_entry, find_candidates, topic_settings};
-use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
-use crate::ops::leaders::reassignments::running;
+use crate::observe::cluster::{CATCH_UP_SAMPLE_PAUSE, ReplicaRow};
+use crate::ops::leaders::reassignments::running_reassignments;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{AdminRequest, AdminTask, AdminTaskAction};
@@ -42,15 +42,15 @@ pub(crate) async fn inspect_replicas(
     scope: &ReplicaScope,
 ) -> Result<ReplicaReport, OpError> {
     let mut sampler = ClusterSampler::new(scope.clone(), SampleMode::Report);
-    let mut report = sample_with_rates(&mut sampler, &live.client, live.host.as_ref()).await?;
+    let mut report = sample_with_rates(&mut sampler, &live.client, live.local_broker.as_ref()).await?;
     check_scope_exists(context, &report, scope)?;
     // A reassignment ends once its new replicas are in sync. Without a controller, the brokers delay their answer.
     if report.rows.iter().any(|row| !row.is_in_sync()) {
-        let listed = running(&live.client, &report.sample.metadata);
+        let listed = running_reassignments(&live.client, &report.sample.metadata);
         let listed = tokio::time::timeout(RATE_INTERVAL, listed).await;
         report.reassignments = listed.ok().and_then(Result::ok).unwrap_or_default();
-        let shown: BTreeSet<_> = report.rows.iter().map(|row| &row.partition).collect();
-        (report.reassignments).retain(|reassignment| shown.contains(&reassignment.partition));
+        let reported: BTreeSet<_> = report.rows.iter().map(|row| &row.partition).collect();
+        (report.reassignments).retain(|reassignment| reported.contains(&reassignment.partition));
     }
     Ok(report)
 }
@@ -68,8 +68,8 @@ pub(crate) async fn wait_until_in_sync(
     let start = Instant::now();
     let mut sampler = ClusterSampler::new(scope.clone(), SampleMode::Report);
     loop {
-        let result = sampler.sample(&live.client, live.host.as_ref()).await;
-        let is_last = start.elapsed() + CATCH_UP_PAUSE >= timeout;
+        let result = sampler.sample(&live.client, live.local_broker.as_ref()).await;
+        let is_last = start.elapsed() + CATCH_UP_SAMPLE_PAUSE >= timeout;
         match result {
             Ok(report) => {
                 check_scope_exists(context, &report, scope)?;
@@ -81,7 +81,7 @@ pub(crate) async fn wait_until_in_sync(
             Err(error) if is_last || !is_temporary(&error) => return Err(error.into()),
             Err(_) => {}
         }
-        tokio::time::sleep(CATCH_UP_PAUSE).await;
+        tokio::time::sleep(CATCH_UP_SAMPLE_PAUSE).await;
     }
 }
 
@@ -90,13 +90,14 @@ fn is_temporary(error: &ClientError) -> bool {
     error.is_retriable() || matches!(error, ClientError::NoBroker { .. })
 }
 
-/// Fails for an unknown topic or broker, because an empty list of replicas must not count as in sync.
+/// Fails for an unknown topic or broker, because an empty list of replicas must not count as in sync. A broker without
+/// rows passes if it is running, or if ACLs hide topics that it may hold.
 fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &ReplicaScope) -> Result<(), OpError> {
     let failed = |message: String| {
         let list = CommandLine::replicas().all().with(&planning_options(context));
         Err(OpError::failed(message).code(ErrorCode::PartitionNotFound).hint(format!("List all replicas: {list}")))
     };
-    let mut refused = report.sample.metadata.refused.iter();
+    let mut refused = report.sample.metadata.topic_errors.iter();
     if let Some((topic, error)) = refused.find(|(topic, _)| scope.topics.contains(topic)) {
         return failed(format!("cannot describe topic {topic}: {error}"));
     }
@@ -116,32 +117,33 @@ fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &Replica
     failed(format!("broker {broker} has no replicas and is not one of the cluster's running brokers"))
 }
 
-/// Returns the leaders and ISRs in this host's metadata log, if `error` says that its node has no listener for this run.
+/// Returns the leaders and ISRs in this host's metadata log, if `error` says that krescue found no listener to use.
 pub(crate) fn stored_replicas(context: &Context, error: &OpError) -> Option<ClusterFacts> {
     if error.code != ErrorCode::BrokerNotFound {
         return None;
     }
     let candidate = cluster_entry(find_candidates(context).ok()?).ok()?.candidate;
+    // `true` allows reading the metadata log. The two `None`s below select all partitions and no local broker.
     let topics = topic_settings(&context.settings, &candidate, &candidate.broker.log_dirs.value, true).ok()?;
     Some(ClusterFacts::of_image(topics.image.as_deref()?, None, None))
 }
 
-/// Returns the scope of `names`. `a-1` is a partition only if the cluster has it, and has no such topic.
+/// Returns the scope of the topics and partitions in `names`. A name such as `a-1` means a partition only if the
+/// cluster has that partition, and has no topic of that name.
 pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope {
     let mut asked: Vec<_> = names.iter().filter_map(|name| Some(parse_partition(name).ok()?.topic)).collect();
-    let mut known = Vec::new();
+    let mut existing = Vec::new();
     if !asked.is_empty() {
         asked.extend_from_slice(names);
         // The command asks again, and reports a failure.
-        known.extend(
-            client.metadata(Some(&asked)).await.into_iter().flat_map(|metadata| metadata.partitions.into_keys()),
-        );
+        let metadata = client.metadata(Some(&asked)).await;
+        existing.extend(metadata.into_iter().flat_map(|metadata| metadata.partitions.into_keys()));
     }
     let mut scope = ReplicaScope::default();
     for name in names {
         let partition = parse_partition(name)
             .ok()
-            .filter(|partition| known.contains(partition) && known.iter().all(|other| other.topic != *name));
+            .filter(|partition| existing.contains(partition) && existing.iter().all(|other| other.topic != *name));
         let topic = partition.as_ref().map_or(name, |partition| &partition.topic);
         if !scope.topics.contains(topic) {
             scope.topics.push(topic.clone());
@@ -151,38 +153,39 @@ pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope 
     scope
 }
 
-/// Returns the partitions to elect. `a-1` is a topic only if the cluster has no such partition.
+/// Returns the partitions to elect. A name such as `a-1` means a topic only if the cluster has no such partition.
 ///
-/// Naming a partition elects it although a stopped replica is better. So a topic stands only for the partitions that
-/// would be elected without any name.
+/// `TOPIC:` always means a topic. Naming a partition elects it although a stopped replica is better. So a topic that
+/// lacks a leader somewhere stands only for the partitions that would be elected without any name.
 pub(crate) fn select_for_election(
     context: &Context,
     names: &[String],
     broker: Option<i32>,
 ) -> Result<Vec<TopicPartition>, OpError> {
     let live = BlockingClient::new(context)?;
-    let known = live.run(live.client.metadata(None))?.partitions;
+    let existing = live.block_on(live.client.metadata(None))?.partitions;
     let mut selected = Vec::new();
     for name in names {
         let topic = name.trim_end_matches(':');
-        let of_topic: Vec<_> = known.iter().filter(|(partition, _)| partition.topic == topic).collect();
-        match parse_partition(name) {
-            Ok(partition) if known.contains_key(&partition) || of_topic.is_empty() => selected.push(partition),
-            _ if of_topic.is_empty() => {
-                return Err(OpError::usage(format!("the cluster has no topic or partition named {topic}"))
-                    .code(ErrorCode::PartitionNotFound)
-                    .hint(broker_login::step_for_hidden_topic()));
-            }
-            _ if of_topic.iter().all(|(_, state)| state.leader.is_some()) => {
-                selected.extend(of_topic.into_iter().map(|(partition, _)| partition.clone()));
-            }
-            _ => selected.extend(electable(context, &live, topic, broker)?),
+        let of_topic: Vec<_> = existing.iter().filter(|(partition, _)| partition.topic == topic).collect();
+        if let Ok(partition) = parse_partition(name)
+            && (existing.contains_key(&partition) || of_topic.is_empty())
+        {
+            selected.push(partition);
+        } else if of_topic.is_empty() {
+            return Err(OpError::usage(format!("the cluster has no topic or partition named {topic}"))
+                .code(ErrorCode::PartitionNotFound)
+                .hint(broker_login::step_for_hidden_topic()));
+        } else if of_topic.iter().all(|(_, state)| state.leader.is_some()) {
+            selected.extend(of_topic.into_iter().map(|(partition, _)| partition.clone()));
+        } else {
+            selected.extend(electable_partitions(context, &live, topic, broker)?);
         }
     }
     Ok(selected)
 }
 
-fn electable(
+fn electable_partitions(
     context: &Context,
     live: &BlockingClient,
     topic: &str,
@@ -190,7 +193,7 @@ fn electable(
 ) -> Result<Vec<TopicPartition>, OpError> {
     let request = AdminRequest::elect(Vec::new(), broker);
     let mut partitions = Vec::new();
-    let plan = live.run(live.admin(context).draft(&request))?;
+    let plan = live.block_on(live.admin(context).draft(&request))?;
     if let Some(AdminTask { action: AdminTaskAction::Elect { elections, .. }, .. }) = plan.task() {
         let elected = elections.iter().map(|election| &election.partition);
         partitions.extend(elected.filter(|partition| partition.topic == topic).cloned());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::connection::runtime;
+use super::connection::new_runtime;
 use super::{HostBroker, LiveClient, live_client};
 use crate::client::{
     Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient, topic_names,
@@ -18,8 +18,7 @@ use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::retention::{HighWatermark, LogFacts, LogRole};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
-/// The number of topics in one `DescribeConfigs` request.
-const TOPICS_PER_REQUEST: usize = 500;
+const TOPICS_PER_CONFIG_REQUEST: usize = 500;
 
 /// What the running brokers reported about this host's partitions. It is newer than the checkpoint files.
 #[derive(Debug, Clone)]
@@ -37,17 +36,16 @@ pub(crate) struct ReportedLogs {
     pub(crate) answered_by: Option<i32>,
     /// For each tiered partition, the offset up to which this host's records are uploaded.
     pub(crate) uploads: BTreeMap<TopicPartition, Offset>,
-    /// The open transactions in this host's replicas.
     pub(crate) transactions: ReportedTransactions,
 }
 
 impl ReportedLogs {
     /// Queries the brokers that `--bootstrap` names, or returns `None` without that option.
-    pub(crate) fn ask(context: &Context, host: &Host) -> Option<Result<Self, OpError>> {
+    pub(crate) fn query_if_bootstrap(context: &Context, host: &Host) -> Option<Result<Self, OpError>> {
         context.bootstrap.as_ref()?;
         let ask = || {
             let live = live_client(context, Ok(host.candidate.clone()))?;
-            runtime()?.block_on(Self::query(&live, host))
+            new_runtime()?.block_on(Self::query(&live, host))
         };
         Some(ask())
     }
@@ -55,7 +53,7 @@ impl ReportedLogs {
     /// Queries the brokers with an existing client. While this host's broker is down, only topic configs are fetched.
     /// It fails for the brokers of another cluster.
     pub(crate) async fn query(live: &LiveClient, host: &Host) -> Result<Self, OpError> {
-        ask(&live.client, live.host.as_ref(), host).await
+        query_reported_logs(&live.client, live.local_broker.as_ref(), host).await
     }
 
     /// Replaces the checkpointed offsets in `facts` with the reported ones. Only a current log is changed, not the copy
@@ -77,8 +75,7 @@ impl ReportedLogs {
         }
     }
 
-    /// Describes who reported the settings, and when.
-    pub(crate) fn source(&self) -> String {
+    pub(crate) fn source_text(&self) -> String {
         let at = self.at.rfc3339();
         match self.answered_by {
             Some(id) => format!("broker {id}, queried at {at}"),
@@ -90,7 +87,11 @@ impl ReportedLogs {
 /// Queries this host's broker, because log start offsets and inherited configs differ between brokers.
 ///
 /// If that broker is down, another one reports the topic configs.
-pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Host) -> Result<ReportedLogs, OpError> {
+pub(crate) async fn query_reported_logs(
+    client: &Client,
+    broker: Option<&HostBroker>,
+    host: &Host,
+) -> Result<ReportedLogs, OpError> {
     let Some(own) = broker else {
         return Err(OpError::failed("the id of this host's broker is unknown")
             .code(ErrorCode::BrokerNotFound)
@@ -106,7 +107,7 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         let text = format!("the brokers belong to cluster {theirs}, but these log dirs belong to {ours}");
         return Err(OpError::failed(text).code(ErrorCode::ClusterMismatch));
     }
-    if let Some(reason) = client.unconfirmed() {
+    if let Some(reason) = client.why_unconfirmed() {
         let text = format!("the cluster cannot be confirmed: {reason}");
         return Err(OpError::failed(text).code(ErrorCode::ClusterMismatch));
     }
@@ -137,33 +138,34 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         ask_uploads(client, host, &mut logs).await;
         return Ok(logs);
     }
-    let held = metadata.partitions.iter().filter(|(_, known)| known.replicas.contains(&id));
-    let own: Vec<_> = held.map(|(partition, _)| partition.clone()).collect();
-    for (leader, mut partitions) in metadata.by_leader() {
-        partitions.retain(|partition| own.binary_search(partition).is_ok());
+    let held = metadata.partitions.iter().filter(|(_, state)| state.replicas.contains(&id));
+    let own_partitions: Vec<_> = held.map(|(partition, _)| partition.clone()).collect();
+    for (leader, mut partitions) in metadata.partitions_by_leader() {
+        partitions.retain(|partition| own_partitions.binary_search(partition).is_ok());
         // If a leader does not answer, the checkpoint files are used for its partitions.
         let high_watermarks = client.known_offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
         logs.high_watermarks.extend(high_watermarks.unwrap_or_default());
     }
-    logs.log_starts = client.known_offsets(id, OffsetSpec::LocalLogStart, &own).await.unwrap_or_default();
-    logs.transactions = ReportedTransactions::ask(client, &metadata, id, &own).await;
-    (logs.settings, logs.refused) = settings(client, id, &topic_names(&own)).await?;
+    logs.log_starts = client.known_offsets(id, OffsetSpec::LocalLogStart, &own_partitions).await.unwrap_or_default();
+    logs.transactions = ReportedTransactions::ask(client, &metadata, id, &own_partitions).await;
+    (logs.settings, logs.refused) = fetch_settings(client, id, &topic_names(&own_partitions)).await?;
     ask_uploads(client, host, &mut logs).await;
     Ok(logs)
 }
 
-type Settings = (ReportedSettings, BTreeMap<String, KafkaError>);
+/// The topic configs that a broker has reported, and its error for each other topic.
+type SettingsAnswer = (ReportedSettings, BTreeMap<String, KafkaError>);
 
 /// Returns the settings of `topics` from the first of `brokers` that answers, with that broker's id.
 async fn settings_from_any(
     client: &Client,
     brokers: impl Iterator<Item = i32>,
     topics: &[String],
-) -> Result<(i32, Settings), OpError> {
+) -> Result<(i32, SettingsAnswer), OpError> {
     let mut failure = OpError::failed("this host's broker is down, and the cluster has no other broker")
         .code(ErrorCode::ClusterUnreachable);
     for id in brokers {
-        match settings(client, id, topics).await {
+        match fetch_settings(client, id, topics).await {
             Ok(answer) => return Ok((id, answer)),
             Err(error) => failure = error.into(),
         }
@@ -171,40 +173,39 @@ async fn settings_from_any(
     Err(failure)
 }
 
-/// Requests topic configs from broker `id`. Returns the reported ones, and the error for each other topic.
-async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Settings, ClientError> {
-    let keys = ConfigKey::ALL.iter().map(|key| key.topic);
+async fn fetch_settings(client: &Client, id: i32, topics: &[String]) -> Result<SettingsAnswer, ClientError> {
+    let keys = ConfigKey::USED_FOR_DECISIONS.iter().map(|key| key.topic_key);
     let keys: Vec<&str> = keys.chain([CONFLUENT_TIER_ENABLE]).collect();
     let mut reported = ReportedSettings::new();
     let mut refused = BTreeMap::new();
-    for some in topics.chunks(TOPICS_PER_REQUEST) {
-        let resources: Vec<_> = some.iter().cloned().map(ConfigResource::Topic).collect();
-        for (resource, entries) in client.configs(Recipient::Broker(id), &resources, &keys).await? {
+    for chunk in topics.chunks(TOPICS_PER_CONFIG_REQUEST) {
+        let resources: Vec<_> = chunk.iter().cloned().map(ConfigResource::Topic).collect();
+        for (resource, entries) in client.describe_configs(Recipient::Broker(id), &resources, &keys).await? {
             let ConfigResource::Topic(topic) = resource else {
                 continue;
             };
-            let entries = match entries {
-                Ok(entries) => entries,
+            match entries {
+                Ok(entries) => {
+                    let configs = entries.into_iter().filter_map(|(key, entry)| {
+                        Some((key, ReportedConfig { source: config_source(entry.origin)?, value: entry.value? }))
+                    });
+                    reported.insert(topic, configs.collect());
+                }
                 Err(code) => {
                     refused.insert(topic, code);
-                    continue;
                 }
-            };
-            let entries = entries.into_iter().filter_map(|(key, entry)| {
-                Some((key, ReportedConfig { source: source(entry.origin)?, value: entry.value? }))
-            });
-            reported.insert(topic, entries.collect());
+            }
         }
     }
     Ok((reported, refused))
 }
 
-fn source(origin: ConfigOrigin) -> Option<ConfigSource> {
+fn config_source(origin: ConfigOrigin) -> Option<ConfigSource> {
     match origin {
         ConfigOrigin::Topic => Some(ConfigSource::Topic),
         ConfigOrigin::Broker => Some(ConfigSource::Broker),
         ConfigOrigin::ClusterDefault => Some(ConfigSource::AllBrokers),
-        ConfigOrigin::File => Some(ConfigSource::Static),
+        ConfigOrigin::ServerProperties => Some(ConfigSource::Static),
         ConfigOrigin::Default => Some(ConfigSource::Default),
         ConfigOrigin::Other => None,
     }

@@ -3,6 +3,8 @@
 //! A follower cannot catch up if its leader serves a corrupt batch: the leader sends its bytes without checking them,
 //! and the follower rejects the whole response. So the sampler fetches what a stalled follower would fetch next, and
 //! checks it in the same way.
+//!
+//! While this host's broker is out of the cluster, a *forecast* predicts where it will truncate each log on its return.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,17 +19,16 @@ use crate::disk::CachedStorage;
 use crate::format::batch::{FrameEnd, frame};
 use crate::format::record_batch::{BatchHeader, crc_matches};
 use crate::observe::cluster::{
-    BrokerFocus, ClusterSample, Configs, HiddenTopics, InSyncIn, LagCause, ReplicaMeter, ReplicaRow, read_configs,
-    sample_cluster,
+    BrokerFocus, ClusterSample, HiddenTopics, InSyncEstimate, LagCause, ReplicaMeter, ReplicaRow, ReplicationConfigs,
+    read_replication_configs, sample_cluster,
 };
 use crate::ops::clock;
 use crate::present::replicas::ReplicaReport;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
-/// The interval at which configs are requested again.
 const CONFIGS_INTERVAL: Duration = Duration::from_mins(1);
-/// The interval while replicas are out of sync, because a throttle may be the cause, and after a topic was created.
+/// Configs are read sooner while replicas are out of sync, as a throttle may be the cause, and after a topic is added.
 const CONFIGS_INTERVAL_LAGGING: Duration = Duration::from_secs(12);
 /// A monitor repeats the truncation forecast at this interval, because it reads the end of every log on this host.
 const FORECAST_INTERVAL: Duration = Duration::from_mins(1);
@@ -73,7 +74,6 @@ pub(crate) enum SampleMode {
     Monitor,
 }
 
-/// The state that is kept from one sample to the next.
 #[derive(Default)]
 pub(crate) struct ClusterSampler {
     scope: ReplicaScope,
@@ -83,16 +83,16 @@ pub(crate) struct ClusterSampler {
     /// Whether the rest of the cluster is sampled as well.
     is_widened: bool,
     meter: ReplicaMeter,
-    configs: Configs,
-    configs_read: Option<Instant>,
+    configs: ReplicationConfigs,
+    configs_read_at: Option<Instant>,
     /// The number of partitions when the configs were read.
     partitions_with_configs: usize,
-    forecasts: Forecasts,
+    forecasts: LastForecast,
     leader_checks: LeaderChecks,
-    /// The rest of the cluster must not use up the checks that the verdict needs.
+    /// The rest of the cluster has its own budget of fetches, so that it cannot use up that of the `focus` broker.
     checks_elsewhere: LeaderChecks,
     /// What was just read from the log dirs. Only the next sample uses it.
-    pub(crate) snapshot: CachedStorage,
+    pub(crate) cached_disk: CachedStorage,
 }
 
 impl ClusterSampler {
@@ -101,39 +101,39 @@ impl ClusterSampler {
     }
 
     /// Returns a monitor of the partitions that have a replica on `broker` or no leader. Without a broker, it samples all.
-    pub(crate) fn of_broker(broker: Option<i32>) -> Self {
+    pub(crate) fn monitor_of_broker(broker: Option<i32>) -> Self {
         Self {
             focus: broker.map(BrokerFocus::new),
-            meter: ReplicaMeter::of_broker(broker),
+            meter: ReplicaMeter::focused_on(broker),
             ..Self::new(ReplicaScope::default(), SampleMode::Monitor)
         }
     }
 
     /// Adds the rest of the cluster to the following samples, or leaves it out again.
-    pub(crate) fn widen(&mut self, is_widened: bool) {
+    pub(crate) fn set_widened(&mut self, is_widened: bool) {
         if std::mem::replace(&mut self.is_widened, is_widened) != is_widened
             && let Some(focus) = &mut self.focus
         {
-            focus.expire();
-            self.configs_read = None;
+            focus.expire_metadata();
+            self.configs_read_at = None;
         }
     }
 
     /// Makes the next sample describe all topics and repeat the truncation forecast.
-    pub(crate) fn expire(&mut self) {
-        self.forecasts.read = None;
+    pub(crate) fn force_full_refresh(&mut self) {
+        self.forecasts.made_at = None;
         if let Some(focus) = &mut self.focus {
-            focus.expire();
+            focus.expire_metadata();
         }
     }
 
-    /// Takes one sample. `host` is this host's broker, if there is one.
+    /// Takes one sample. `host` is this host's broker. A *partial* sample has only the `focus` broker's partitions.
     pub(crate) async fn sample(
         &mut self,
         client: &Arc<Client>,
         host: Option<&HostBroker>,
     ) -> Result<ReplicaReport, ClientError> {
-        let disk = std::mem::take(&mut self.snapshot);
+        let disk = std::mem::take(&mut self.cached_disk);
         let (mut sample, is_partial) = match &mut self.focus {
             Some(focus) if !self.is_widened => {
                 (focus.sample(client, &self.configs, clock::now).await?, focus.is_partial())
@@ -142,38 +142,44 @@ impl ClusterSampler {
         };
         self.refresh_configs(client, &mut sample).await?;
         if self.mode == SampleMode::Report {
-            self.expire();
+            self.force_full_refresh();
         }
         if let Some(host) = host {
             self.forecasts.update(&disk, client, host, &sample).await;
         }
-        let broker = self.scope.broker;
-        let own = self.focus.as_ref().map(|focus| focus.broker);
-        // The brokers refuse a hidden topic that is requested by name, and the caller reports that as an error.
+        let selected = self.scope.broker;
+        let focused = self.focus.as_ref().map(|focus| focus.broker);
+        // A topic is *hidden* if ACLs do not let the client describe it. Named topics need no search for those: the
+        // brokers refuse a hidden one, and the caller reports that as an error.
         let mut hidden = if self.scope.topics.is_empty() {
-            HostBroker::hidden_topics(host, client, &sample, if is_partial { own } else { broker }).await?
+            HostBroker::hidden_topics(host, client, &sample, if is_partial { focused } else { selected }).await?
         } else {
             HiddenTopics::default()
         };
-        if own.is_some() && !is_partial && !hidden.is_empty() {
-            hidden.is_elsewhere = HostBroker::hidden_topics(host, client, &sample, own).await?.is_empty();
+        // In a sample of the whole cluster, `is_elsewhere` says that none of them is on the `focus` broker.
+        if focused.is_some() && !is_partial && !hidden.is_empty() {
+            hidden.is_elsewhere = HostBroker::hidden_topics(host, client, &sample, focused).await?.is_empty();
         }
         // ZooKeeper-mode brokers have no quorum, and ACLs may deny the request.
         let quorum = match self.mode {
             SampleMode::Report => client.quorum().await.ok(),
             SampleMode::Monitor => timeout(QUORUM_TIMEOUT, client.quorum()).await.ok().and_then(Result::ok),
         };
-        let mut rows = self.meter.take(&sample);
-        rows.retain(|row| broker.is_none_or(|broker| row.broker == broker) && self.scope.includes(&row.partition));
-        self.leader_checks.explain(client, rows.iter_mut().filter(|row| row.concerns(own))).await;
-        self.checks_elsewhere.explain(client, rows.iter_mut().filter(|row| !row.concerns(own))).await;
+        let mut rows = self.meter.add_sample(&sample);
+        rows.retain(|row| selected.is_none_or(|id| row.broker == id) && self.scope.includes(&row.partition));
+        self.leader_checks
+            .mark_corrupt_leaders(client, rows.iter_mut().filter(|row| row.concerns_broker(focused)))
+            .await;
+        self.checks_elsewhere
+            .mark_corrupt_leaders(client, rows.iter_mut().filter(|row| !row.concerns_broker(focused)))
+            .await;
         if let Some(focus) = &mut self.focus {
             focus.note_changes(&sample, &rows);
         }
         Ok(ReplicaReport {
             sample,
             rows,
-            node_id: host.map(|host| host.node_id).or(own),
+            node_id: host.map(|host| host.node_id).or(focused),
             is_partial,
             forecasts: self.forecasts.by_partition.clone(),
             quorum,
@@ -186,24 +192,20 @@ impl ClusterSampler {
     async fn refresh_configs(&mut self, client: &Arc<Client>, sample: &mut ClusterSample) -> Result<(), ClientError> {
         let mut partitions = sample.metadata.partitions.values();
         let has_new_partitions = partitions.len() > self.partitions_with_configs;
-        let interval =
-            if !has_new_partitions && partitions.all(|partition| partition.isr.len() >= partition.replicas.len()) {
-                CONFIGS_INTERVAL
-            } else {
-                CONFIGS_INTERVAL_LAGGING
-            };
-        if self.configs_read.is_some_and(|at| at.elapsed() < interval) {
+        let is_steady = !has_new_partitions && partitions.all(|state| state.isr.len() >= state.replicas.len());
+        let interval = if is_steady { CONFIGS_INTERVAL } else { CONFIGS_INTERVAL_LAGGING };
+        if self.configs_read_at.is_some_and(|at| at.elapsed() < interval) {
             return Ok(());
         }
-        match read_configs(client, &sample.metadata).await {
+        match read_replication_configs(client, &sample.metadata).await {
             Ok(configs) => {
                 sample.configs = configs.clone();
                 self.configs = configs;
             }
-            Err(error) if self.mode == SampleMode::Report && self.configs_read.is_none() => return Err(error),
+            Err(error) if self.mode == SampleMode::Report && self.configs_read_at.is_none() => return Err(error),
             Err(_) => {}
         }
-        self.configs_read = Some(Instant::now());
+        self.configs_read_at = Some(Instant::now());
         self.partitions_with_configs = sample.metadata.partitions.len();
         Ok(())
     }
@@ -212,35 +214,35 @@ impl ClusterSampler {
 /// Returns the finalized features from a broker that answered `sample`. Its connection is open, so no request is sent.
 pub(crate) async fn finalized_features(client: &Client, sample: &ClusterSample) -> BTreeMap<String, i16> {
     let brokers = sample.brokers.iter().filter(|(_, broker)| broker.failure.is_none());
+    // A broker that has reported its log dirs is preferred, because the sample has certainly connected to it.
     if let Some((id, _)) = brokers.min_by_key(|(_, broker)| broker.log_dirs.is_none())
-        && let Ok(versions) = client.versions(*id).await
+        && let Ok(versions) = client.api_versions(*id).await
     {
         return versions.features;
     }
     BTreeMap::new()
 }
 
-/// The last truncation forecast.
 #[derive(Default)]
-struct Forecasts {
+struct LastForecast {
     by_partition: BTreeMap<TopicPartition, ReplicaForecast>,
-    read: Option<Instant>,
+    made_at: Option<Instant>,
     /// The brokers that answered then. When they change, so do the leaders.
     brokers: Vec<i32>,
 }
 
-impl Forecasts {
+impl LastForecast {
     async fn update(&mut self, disk: &CachedStorage, client: &Client, host: &HostBroker, sample: &ClusterSample) {
         let answering = sample.brokers.iter().filter(|(_, broker)| broker.failure.is_none());
         let brokers: Vec<i32> = answering.map(|(id, _)| *id).collect();
-        let is_fresh = self.read.is_some_and(|at| at.elapsed() < FORECAST_INTERVAL);
+        let is_fresh = self.made_at.is_some_and(|at| at.elapsed() < FORECAST_INTERVAL);
         // While the cluster lists this broker, the forecast is empty and reads nothing.
         if sample.brokers.contains_key(&host.node_id) {
             *self = Self::default();
         } else if !is_fresh || brokers != self.brokers {
             *self = Self {
                 by_partition: forecast_truncations(disk, client, sample, host).await,
-                read: Some(Instant::now()),
+                made_at: Some(Instant::now()),
                 brokers,
             };
         }
@@ -258,7 +260,7 @@ type CheckKey = (TopicPartition, i32, Option<LeaderEpoch>, Offset);
 
 impl LeaderChecks {
     /// Gives each stalled follower whose leader has a corrupt batch that cause, instead of the symptoms.
-    async fn explain(&mut self, client: &Client, rows: impl Iterator<Item = &mut ReplicaRow>) {
+    async fn mark_corrupt_leaders(&mut self, client: &Client, rows: impl Iterator<Item = &mut ReplicaRow>) {
         self.results.retain(|_, (at, _)| at.elapsed() < LEADER_CHECK_PERIOD);
         for row in rows.filter(|row| is_stalled(row)) {
             let (Some(leader), Some(from)) = (row.leader, row.log_end) else {
@@ -277,7 +279,7 @@ impl LeaderChecks {
             if let Some(&(_, Some(offset))) = self.results.get(&key) {
                 row.causes.retain(|cause| !matches!(cause, LagCause::StandsStill { .. }));
                 row.causes.insert(0, LagCause::LeaderCorrupt { leader, offset });
-                row.in_sync_in = InSyncIn::Never;
+                row.in_sync_in = InSyncEstimate::Never;
             }
         }
     }
@@ -289,10 +291,10 @@ fn is_stalled(row: &ReplicaRow) -> bool {
     // A throttled follower pauses between its fetches.
     let is_throttled = row.causes.iter().any(|cause| matches!(cause, LagCause::Throttled { .. }));
     let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0) && !is_throttled;
-    row.catches_up() && (is_idle || stands_still)
+    row.is_catching_up() && (is_idle || stands_still)
 }
 
-/// Returns about the offset of the first batch in a response that a follower would reject.
+/// Finds the first batch in a response that a follower would reject, and returns the offset at which it should start.
 fn first_corrupt(mut records: &[u8], from: Offset, leader_epoch: Option<LeaderEpoch>) -> Option<Offset> {
     let mut previous: Option<BatchHeader> = None;
     while !records.is_empty() {
@@ -319,7 +321,8 @@ fn first_corrupt(mut records: &[u8], from: Offset, leader_epoch: Option<LeaderEp
         if goes_back || leader_epoch.is_some_and(|epoch| header.partition_leader_epoch > epoch) {
             return Some(expected);
         }
-        (previous, records) = (Some(header), rest);
+        previous = Some(header);
+        records = rest;
     }
     None
 }

@@ -27,7 +27,7 @@ pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) 
     let named = scope.named_topics();
     let metadata = client.metadata(named).await?;
     if named.is_some()
-        && let Some((topic, error)) = metadata.refused.first()
+        && let Some((topic, error)) = metadata.topic_errors.first()
     {
         return Err(
             OpError::failed(format!("cannot describe topic {topic}: {error}")).code(ErrorCode::PartitionNotFound)
@@ -46,19 +46,19 @@ pub(crate) async fn transactions_of(
     partitions: &[TopicPartition],
 ) -> TransactionReport {
     let mut unchecked = Vec::new();
-    let first = ask_leaders(client, metadata, partitions, &mut unchecked).await;
+    let first_answer = ask_leaders(client, metadata, partitions, &mut unchecked).await;
     let mut rows = Vec::new();
-    if !first.is_empty() {
-        let producers: BTreeSet<_> = first.iter().map(|transaction| transaction.open.producer_id).collect();
+    if !first_answer.is_empty() {
+        let producers: BTreeSet<_> = first_answer.iter().map(|transaction| transaction.open.producer_id).collect();
         let coordinators = Coordinators::ask(client, &producers).await;
-        let key = |transaction: &OnLeader| {
+        let key = |transaction: &LeaderTransaction| {
             (transaction.partition.clone(), transaction.open.producer_id, transaction.open.start_offset)
         };
-        let seen: BTreeSet<_> = first.iter().map(key).collect();
-        let mut again: Vec<_> = first.into_iter().map(|transaction| transaction.partition).collect();
-        again.dedup();
-        let second = ask_leaders(client, metadata, &again, &mut unchecked).await;
-        let still_open = second.into_iter().filter(|transaction| seen.contains(&key(transaction)));
+        let first_keys: BTreeSet<_> = first_answer.iter().map(key).collect();
+        let mut ask_again: Vec<_> = first_answer.into_iter().map(|transaction| transaction.partition).collect();
+        ask_again.dedup();
+        let second_answer = ask_leaders(client, metadata, &ask_again, &mut unchecked).await;
+        let still_open = second_answer.into_iter().filter(|transaction| first_keys.contains(&key(transaction)));
         rows.extend(still_open.map(|transaction| coordinators.row(transaction)));
     }
     rows.order_by_key(|row| (row.state, row.last_timestamp));
@@ -71,8 +71,7 @@ pub(crate) async fn transactions_of(
     }
 }
 
-/// A transaction as its leader reports it.
-struct OnLeader {
+struct LeaderTransaction {
     partition: TopicPartition,
     leader: i32,
     open: ProducerTransaction,
@@ -84,7 +83,7 @@ async fn ask_leaders(
     metadata: &ClusterMetadata,
     partitions: &[TopicPartition],
     unchecked: &mut Vec<(TopicPartition, String)>,
-) -> Vec<OnLeader> {
+) -> Vec<LeaderTransaction> {
     let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for partition in partitions {
         match metadata.leader_of(partition) {
@@ -94,12 +93,13 @@ async fn ask_leaders(
     }
     let mut found = Vec::new();
     for (&leader, led) in &by_leader {
-        for some in led.chunks(PARTITIONS_PER_REQUEST) {
-            let answers = client.open_transactions(leader, some).await;
-            for partition in some {
+        for chunk in led.chunks(PARTITIONS_PER_REQUEST) {
+            let answers = client.open_transactions(leader, chunk).await;
+            for partition in chunk {
                 let why = match answers.as_ref().map(|answers| answers.get(partition)) {
                     Ok(Some(Ok(all))) => {
-                        found.extend(all.iter().map(|&open| OnLeader { partition: partition.clone(), leader, open }));
+                        let on_leader = |open| LeaderTransaction { partition: partition.clone(), leader, open };
+                        found.extend(all.iter().copied().map(on_leader));
                         continue;
                     }
                     Ok(Some(Err(error))) => format!("broker {leader} answers with {error}"),
@@ -121,20 +121,22 @@ struct Coordinators {
 }
 
 impl Coordinators {
-    async fn ask(client: &Client, wanted: &BTreeSet<ProducerId>) -> Self {
-        let before = coordinators(client).await;
+    /// Asks every broker about the producers with these `ids`. A producer that none lists may still have a coordinator
+    /// if a request failed, ACLs hide it, or a coordinator has moved. That sets `doubt`.
+    async fn ask(client: &Client, ids: &BTreeSet<ProducerId>) -> Self {
+        let epochs_before = coordinator_epochs(client).await;
         let mut producers = BTreeMap::new();
-        let mut doubt = before.clone().err();
-        for broker in client.brokers() {
-            match client.coordinated_producers(broker, wanted).await {
+        let mut doubt = epochs_before.clone().err();
+        for broker in client.broker_ids() {
+            match client.coordinated_producers(broker, ids).await {
                 Ok(found) => producers.extend(found),
                 Err(error) => doubt = Some(error.in_one_line()),
             }
         }
-        if doubt.is_none() && producers.len() < wanted.len() {
+        if doubt.is_none() && producers.len() < ids.len() {
             doubt = match client.transactions_may_be_hidden().await {
                 Ok(true) => Some(HIDDEN_IDS.to_owned()),
-                Ok(false) if coordinators(client).await == before => None,
+                Ok(false) if coordinator_epochs(client).await == epochs_before => None,
                 Ok(false) => Some("a coordinator has moved meanwhile".to_owned()),
                 Err(error) => Some(error.in_one_line()),
             };
@@ -142,11 +144,11 @@ impl Coordinators {
         Self { producers, doubt }
     }
 
-    fn row(&self, found: OnLeader) -> TransactionRow {
-        let OnLeader { partition, leader, open } = found;
+    fn row(&self, found: LeaderTransaction) -> TransactionRow {
+        let LeaderTransaction { partition, leader, open } = found;
         let (state, mut reason) = self.state(&partition, open.producer_id, open.producer_epoch);
-        let known = self.producers.get(&open.producer_id);
-        let seems_committed = known.is_some_and(|known| matches_last_commit(&open, known));
+        let coordinated = self.producers.get(&open.producer_id);
+        let seems_committed = coordinated.is_some_and(|coordinated| matches_last_commit(&open, coordinated));
         if seems_committed {
             reason.push_str(", but its producer seems to have committed it");
         }
@@ -157,7 +159,7 @@ impl Coordinators {
             producer_epoch: open.producer_epoch,
             start_offset: open.start_offset,
             last_timestamp: open.last_timestamp,
-            transactional_id: known.map(|known| known.transactional_id.clone()),
+            transactional_id: coordinated.map(|coordinated| coordinated.transactional_id.clone()),
             state,
             reason,
             seems_committed,
@@ -174,7 +176,7 @@ impl Coordinators {
     ) -> (TransactionState, String) {
         use TransactionState::{Hanging, Unknown};
         match (self.producers.get(&producer), &self.doubt) {
-            (Some(known), _) if known.partitions.contains(partition) => listed_state(known, epoch),
+            (Some(coordinated), _) if coordinated.partitions.contains(partition) => state_if_listed(coordinated, epoch),
             (Some(_), _) => (Hanging, "its coordinator has no transaction with this partition".to_owned()),
             (None, Some(doubt)) => (Unknown, format!("no coordinator lists its producer, but {doubt}")),
             (None, None) => (Hanging, "no coordinator knows its producer".to_owned()),
@@ -184,16 +186,17 @@ impl Coordinators {
 
 /// Judges a transaction of this producer `epoch` in a partition that its coordinator lists.
 ///
-/// A coordinator that has lost the end of its log knows an earlier transaction. The partition refuses that one's marker,
-/// and the coordinator then lists the partition for good.
-fn listed_state(known: &CoordinatedProducer, epoch: ProducerEpoch) -> (TransactionState, String) {
+/// A coordinator that has lost the end of its log knows only an older epoch. The partition rejects a marker with that
+/// epoch, so the coordinator lists the partition forever, and the transaction hangs although it is listed.
+fn state_if_listed(coordinated: &CoordinatedProducer, epoch: ProducerEpoch) -> (TransactionState, String) {
     use TransactionState::{Active, Hanging, Unknown};
-    let is_overdue = known.markers_due.is_some_and(|due| clock::now().0.saturating_sub(due.0) > MARKER_DELAY_MS);
-    let (state, reason) = if known.epoch.0 < epoch.0 {
+    let is_overdue =
+        coordinated.markers_deadline.is_some_and(|due| clock::now().0.saturating_sub(due.0) > MARKER_DELAY_MS);
+    let (state, reason) = if coordinated.epoch.0 < epoch.0 {
         (Hanging, "its coordinator knows only an older epoch of its producer")
     } else if !is_overdue {
         (Active, "its coordinator will commit or abort it")
-    } else if known.is_aborting {
+    } else if coordinated.is_aborting {
         (Hanging, "its coordinator has aborted it, but cannot write the marker")
     } else {
         // The marker may only wait for in-sync replicas, and an abort would then discard committed records.
@@ -204,7 +207,8 @@ fn listed_state(known: &CoordinatedProducer, epoch: ProducerEpoch) -> (Transacti
 
 /// Checks whether `open` seems to be the transaction that the coordinator has committed last. A coordinator that
 /// restarts can complete a commit without its markers. A match is no proof, because the coordinator does not keep the
-/// partitions of a completed transaction. With transaction version 2, each commit raises the epoch by one.
+/// partitions of a completed transaction. With transaction version 2, each commit raises the epoch by one. With an
+/// equal epoch, the last record of `open` must not be older than the start of the committed transaction.
 fn matches_last_commit(open: &ProducerTransaction, producer: &CoordinatedProducer) -> bool {
     producer.last_commit.is_some_and(|(epoch, start)| match epoch.0.checked_sub(open.producer_epoch.0) {
         Some(0) => open.last_timestamp.0 >= start.0.saturating_sub(START_DELAY_MS),
@@ -213,21 +217,20 @@ fn matches_last_commit(open: &ProducerTransaction, producer: &CoordinatedProduce
 }
 
 /// Returns the leader epoch of each partition of the coordinators' topic, or why some transactions have no coordinator.
-async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, String> {
+async fn coordinator_epochs(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, String> {
     let metadata = client.metadata(Some(&[STATE_TOPIC.to_owned()])).await;
     let metadata = metadata.map_err(|error| error.in_one_line())?;
-    let mut errors = metadata.refused.iter().map(|(_, error)| error);
+    let mut errors = metadata.topic_errors.iter().map(|(_, error)| error);
     if let Some(error) = errors.find(|error| **error != KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
         return Err(format!("{STATE_TOPIC} cannot be described: {error}"));
     }
-    let epochs = metadata.partitions.iter().map(|(partition, known)| {
-        let epoch = known.leader.map(|_| known.leader_epoch);
-        epoch.ok_or_else(|| format!("{partition} has no leader"))
+    let epochs = metadata.partitions.iter().map(|(partition, state)| {
+        state.leader.map(|_| state.leader_epoch).ok_or_else(|| format!("{partition} has no leader"))
     });
     let epochs = epochs.collect::<Result<Vec<_>, _>>()?;
     // A new leader lists no transactions, and reports no error, until it begins to load them.
     let mut probes = probe_ids(epochs.len().try_into().unwrap_or(0));
-    for (leader, led) in metadata.by_leader() {
+    for (leader, led) in metadata.partitions_by_leader() {
         let ids: Vec<_> = led.iter().filter_map(|partition| probes.remove(&partition.partition)).collect();
         let answer = client.coordinator_error(leader, &ids).await;
         if let Some(error) = answer.map_err(|error| error.in_one_line())? {
@@ -280,7 +283,7 @@ mod tests {
             let producer = CoordinatedProducer {
                 transactional_id: "billing".to_owned(),
                 epoch: ProducerEpoch(95),
-                markers_due: None,
+                markers_deadline: None,
                 is_aborting: false,
                 partitions: BTreeSet::new(),
                 last_commit: commit.map(|(epoch, start)| (ProducerEpoch(epoch), Timestamp(start))),
@@ -293,15 +296,15 @@ mod tests {
     fn a_decided_transaction_is_active_only_until_its_marker_is_overdue() {
         use TransactionState::{Active, Hanging, Unknown};
         for (is_aborting, late_ms, state) in [(true, 0, Active), (true, 600_000, Hanging), (false, 600_000, Unknown)] {
-            let known = CoordinatedProducer {
+            let coordinated = CoordinatedProducer {
                 transactional_id: "billing".to_owned(),
                 epoch: ProducerEpoch(5),
-                markers_due: Some(Timestamp(clock::now().0 - late_ms)),
+                markers_deadline: Some(Timestamp(clock::now().0 - late_ms)),
                 is_aborting,
                 partitions: BTreeSet::new(),
                 last_commit: None,
             };
-            assert_eq!(listed_state(&known, ProducerEpoch(5)).0, state);
+            assert_eq!(state_if_listed(&coordinated, ProducerEpoch(5)).0, state);
         }
     }
 
@@ -310,10 +313,10 @@ mod tests {
         use TransactionState::{Active, Hanging, Unknown};
         let ours = TopicPartition::new("t", 0);
         let other = TopicPartition::new("t", 1);
-        let known = CoordinatedProducer {
+        let coordinated = CoordinatedProducer {
             transactional_id: "billing".to_owned(),
             epoch: ProducerEpoch(5),
-            markers_due: None,
+            markers_deadline: None,
             is_aborting: false,
             partitions: BTreeSet::from([ours.clone()]),
             last_commit: None,
@@ -327,7 +330,7 @@ mod tests {
             (&ours, 2, 5, Some(HIDDEN_IDS), Unknown),
         ] {
             let coordinators = Coordinators {
-                producers: BTreeMap::from([(ProducerId(1), known.clone())]),
+                producers: BTreeMap::from([(ProducerId(1), coordinated.clone())]),
                 doubt: doubt.map(str::to_owned),
             };
             let found = coordinators.state(partition, ProducerId(producer), ProducerEpoch(epoch));

@@ -31,11 +31,11 @@ pub(super) async fn forecast_truncations(
     sample: &ClusterSample,
     host: &HostBroker,
 ) -> BTreeMap<TopicPartition, ReplicaForecast> {
-    let serves = sample.metadata.is_online(host.node_id);
-    if serves || host.cluster_id.is_none() || host.cluster_id != sample.metadata.cluster_id {
+    let is_online = sample.metadata.is_online(host.node_id);
+    if is_online || host.cluster_id.is_none() || host.cluster_id != sample.metadata.cluster_id {
         return BTreeMap::new();
     }
-    let mut open: BTreeMap<TopicPartition, PendingSearch> = BTreeMap::new();
+    let mut searches: BTreeMap<TopicPartition, PendingSearch> = BTreeMap::new();
     for (partition, local) in read_follower_logs(disk, &host.log_dirs) {
         if is_stray(&sample.metadata, host.node_id, &partition, &local) {
             continue;
@@ -48,18 +48,19 @@ pub(super) async fn forecast_truncations(
             .and_then(|replica| Some(LeaderOffsets { log_start: replica.log_start?, log_end: replica.log_end?.0 }));
         let Some(log) = log else { continue };
         let search = TruncationSearch::new(local.log, log);
-        open.insert(partition, PendingSearch { leader, search, is_recovered: local.is_recovered });
+        searches.insert(partition, PendingSearch { leader, search, is_recovered: local.needs_recovery });
     }
     let mut forecasts = BTreeMap::new();
     for _ in 0..MAX_ROUNDS {
-        for (partition, finished) in open.extract_if(.., |_, pending| pending.search.question().is_none()) {
+        for (partition, finished) in searches.extract_if(.., |_, pending| pending.search.next_epoch_to_ask().is_none())
+        {
             let forecast = finished.search.forecast();
             forecasts.insert(partition, ReplicaForecast { forecast, is_recovered: finished.is_recovered });
         }
-        if open.is_empty() {
+        if searches.is_empty() {
             break;
         }
-        open = ask(client, open).await;
+        searches = ask_leaders(client, searches).await;
     }
     forecasts
 }
@@ -73,28 +74,28 @@ pub(crate) fn is_stray(
     local: &ReplicaOnDisk,
 ) -> bool {
     let ids = local.topic_id.zip(metadata.topic_ids.get(&partition.topic));
-    let known = metadata.partitions.get(partition);
-    ids.is_some_and(|(ours, theirs)| ours != *theirs) || known.is_some_and(|known| !known.replicas.contains(&node_id))
+    let state = metadata.partitions.get(partition);
+    ids.is_some_and(|(ours, theirs)| ours != *theirs) || state.is_some_and(|state| !state.replicas.contains(&node_id))
 }
 
 /// Sends the searches' next questions, in one request for each leader. Returns the searches that got an answer.
-async fn ask(
+async fn ask_leaders(
     client: &Client,
-    mut asking: BTreeMap<TopicPartition, PendingSearch>,
+    mut searches: BTreeMap<TopicPartition, PendingSearch>,
 ) -> BTreeMap<TopicPartition, PendingSearch> {
     let mut questions: BTreeMap<i32, Vec<EpochRequest>> = BTreeMap::new();
-    for (partition, search) in &asking {
-        if let Some(epoch) = search.search.question() {
-            questions.entry(search.leader).or_default().push(EpochRequest { partition: partition.clone(), epoch });
+    for (partition, pending) in &searches {
+        if let Some(epoch) = pending.search.next_epoch_to_ask() {
+            questions.entry(pending.leader).or_default().push(EpochRequest { partition: partition.clone(), epoch });
         }
     }
     let mut answered = BTreeMap::new();
     for (leader, questions) in questions {
         let answers = client.epoch_ends(leader, &questions).await;
         for (partition, answer) in answers.unwrap_or_default() {
-            if let (Some(mut search), Ok(answer)) = (asking.remove(&partition), answer) {
-                search.search.answer(LeaderAnswer { epoch: answer.epoch, end: answer.end });
-                answered.insert(partition, search);
+            if let (Some(mut pending), Ok(answer)) = (searches.remove(&partition), answer) {
+                pending.search.answer(LeaderAnswer { epoch: answer.epoch, end: answer.end_offset });
+                answered.insert(partition, pending);
             }
         }
     }

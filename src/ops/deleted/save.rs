@@ -11,11 +11,11 @@ use crate::disk::{
     DeletedSegment, DiskError, HeldSegments, LogDirListing, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace,
     files,
 };
-use crate::engine::Save;
-use crate::format::argument::is_named;
+use crate::engine::SegmentSave;
+use crate::format::argument::is_selected_by;
 use crate::format::file_name::DirName;
 use crate::host::config_edits::dropped_log_dirs;
-use crate::host::log_dirs::check_answering;
+use crate::host::log_dirs::check_log_dirs_with_timeout;
 use crate::host::{broker_state_of, find_candidates, only_candidate};
 use crate::ops::offline::backups::usable_bytes;
 use crate::ops::offline::gate::check_may_change;
@@ -36,7 +36,8 @@ pub(crate) struct SavedSegments {
     pub(crate) failures: Vec<String>,
 }
 
-/// Saves the deleted segments of `topic`, or of all topics. `on_copy` gets the bytes to copy, once every file is open.
+/// Saves the deleted segments of `topic` (`NAME` or `NAME:`), or of all topics. `on_copy` gets the bytes to copy, once
+/// every file is open. While the broker is stopped, the read rate is limited only if a flag has set it.
 pub(crate) fn save(
     context: &Context,
     topic: Option<&str>,
@@ -46,22 +47,25 @@ pub(crate) fn save(
     check_may_change(context, "quarantine save", None)?;
     let state_dir = &context.state_dir()?.value;
     let candidate = only_candidate(find_candidates(context)?)?;
-    let mut dirs = check_answering(&candidate.broker.log_dirs)?;
-    let mut guarded = candidate.guarded(&dirs.usable);
+    let mut dirs = check_log_dirs_with_timeout(&candidate.broker.log_dirs)?;
+    let mut guarded = candidate.guarded_dirs(&dirs.usable);
     let broker_state = broker_state_of(&candidate, &guarded);
     let dropped = dropped_log_dirs(&candidate, &broker_state);
-    if dirs.usable.is_empty() && dropped.is_empty() && !dirs.broken.is_empty() {
-        return Err(dirs.broken.swap_remove(0).into());
+    if dirs.usable.is_empty() && dropped.is_empty() && !dirs.errors.is_empty() {
+        return Err(dirs.errors.swap_remove(0).into());
     }
+    // Neither the state dir nor the quarantine may be in a `guarded` dir, which is any log dir that the broker may use.
+    // That includes the `dropped` ones, which it still uses although log.dirs no longer names them.
     guarded.extend_from_slice(&dropped);
     crate::settings::check_state_dir(context.state_dir()?, &guarded)?;
-    let quarantine = context.quarantine(&guarded)?;
+    let quarantine = context.quarantine_dir(&guarded)?;
     let quarantine =
         quarantine.ok_or_else(|| OpError::usage("the quarantine is set to none").hint("Pass --quarantine DIR."))?;
 
-    let open = broker_state.pid().map(|pid| DeletedSegment::open_in(pid, &[dirs.usable.clone(), dropped].concat()));
-    let (held, unlisted) = hold(&dirs.usable, &open.unwrap_or_default(), topic);
-    let broken = dirs.broken.iter().map(ToString::to_string);
+    let unlinked =
+        broker_state.pid().map(|pid| DeletedSegment::find_unlinked(pid, &[dirs.usable.clone(), dropped].concat()));
+    let (held, unlisted) = open_all(&dirs.usable, &unlinked.unwrap_or_default(), topic);
+    let broken = dirs.errors.iter().map(ToString::to_string);
     let unlisted = broken.chain(unlisted.iter().map(DiskError::message));
     let mut failures: Vec<_> = unlisted.map(|reason| format!("A directory is left out: {reason}.")).collect();
     if held.iter().next().is_none() {
@@ -71,14 +75,16 @@ pub(crate) fn save(
         return Err(failures.into_iter().fold(error, OpError::hint));
     }
 
-    let mut save = Save::new(&quarantine, &held, context.who(), clock::now());
+    let mut save = SegmentSave::new(&quarantine, &held, context.audit_identity(), clock::now());
     save.create_dirs().map_err(|error| {
         OpError::failed(error.message())
             .code(ErrorCode::FileUnwritable)
             .hint("Pass another folder with --quarantine DIR.")
     })?;
-    let earlier = Save::list(state_dir);
-    let (mut saved, mut to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|file| save.link(&file.segment, &earlier));
+    let earlier = SegmentSave::list(state_dir);
+    // A segment that can be saved as a hard link needs no copy, and so no space.
+    let (mut saved, mut to_copy): (Vec<_>, Vec<_>) =
+        held.iter().partition(|file| save.try_link(&file.segment, &earlier));
     let needed = to_copy.iter().map(|file| file.segment.stat.len).sum();
     if let Err(error) = check_space(context, &quarantine, needed) {
         if saved.is_empty() {
@@ -90,14 +96,14 @@ pub(crate) fn save(
     }
     if !to_copy.is_empty() {
         // Record the save in the state dir before the long copy. A failure is ignored, as `finish` records it again.
-        let _ = save.record(state_dir);
+        let _ = save.write_record(state_dir);
         on_copy(needed);
     }
     let rate = &context.settings.live_read_rate;
     let is_limited = !broker_state.is_down() || matches!(rate.source, SettingSource::Flag { .. });
-    let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
+    let limiter = ReadRateLimiter::with_rate(is_limited.then_some(rate.value));
     // The transaction markers are saved first, because retention can delete their segments during a long copy.
-    for error in save.keep_markers(&held, &limiter) {
+    for error in save.save_txn_markers(&held, &limiter) {
         failures.push(format!("The outcome of some transactions is not saved: {}.", error.message()));
     }
     for held in to_copy {
@@ -115,32 +121,35 @@ pub(crate) fn save(
     Ok(SavedSegments { id: save.id, dir: save.dir, segments, failures })
 }
 
-/// Opens the deleted segments. Also returns the error of each directory that cannot be listed.
-fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (HeldSegments, Vec<DiskError>) {
+/// Opens the deleted segments, so that they cannot vanish. Also returns the error of each dir that cannot be listed.
+fn open_all(log_dirs: &[PathBuf], unlinked: &[DeletedSegment], topic: Option<&str>) -> (HeldSegments, Vec<DiskError>) {
     let mut held = HeldSegments::default();
     let mut errors = Vec::new();
-    let mut named: Vec<_> = open.iter().map(|segment| (segment.dir_name(), segment.dir.clone())).collect();
+    let mut dirs: Vec<_> = unlinked.iter().map(|segment| (segment.dir_name(), segment.dir.clone())).collect();
     for log_dir in log_dirs {
         match LogDirListing::read(&RealStorage, log_dir) {
             Ok(listing) => {
-                let dirs = listing.sub_dirs().filter(|dir| !dir.parsed.is_cluster_metadata());
-                named.extend(dirs.map(|dir| (dir.parsed, log_dir.join(dir.name))));
+                let sub_dirs = listing.sub_dirs().filter(|dir| !dir.parsed.is_cluster_metadata());
+                dirs.extend(sub_dirs.map(|dir| (dir.parsed, log_dir.join(dir.name))));
             }
             Err(error) => errors.push(error),
         }
     }
-    named.retain(|(name, _)| {
+    dirs.retain(|(name, _)| {
         matches!(name, DirName::Normal(partition) | DirName::Delete(partition)
-        if topic.is_none_or(|name| is_named(partition, name)))
+        if topic.is_none_or(|name| is_selected_by(partition, name)))
     });
     // Listing every partition can take long, so the `-delete` dirs come first.
-    let dirs: BTreeSet<_> = named.into_iter().map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir)).collect();
+    let dirs: BTreeSet<_> = dirs.into_iter().map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir)).collect();
     for (is_current, dir) in dirs {
         let entries = RealStorage.list(&dir).unwrap_or_else(|error| {
-            errors.extend(Some(error).filter(|error| !(is_current && error.is_not_found())));
+            // A `-delete` dir that is gone is reported, as its segments were missed. Kafka only renames a current dir.
+            if !(is_current && error.is_not_found()) {
+                errors.push(error);
+            }
             Vec::new()
         });
-        held.hold(DeletedSegment::of_dir(&dir, &entries, open));
+        held.keep_open(DeletedSegment::find_in_dir(&dir, &entries, unlinked));
     }
     (held, errors)
 }

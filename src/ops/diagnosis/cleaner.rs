@@ -10,7 +10,7 @@ use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::host::config_edits::broker_settings;
 use crate::metadata::ConfigSource;
 use crate::mirror::GROUPS_TOPIC;
-use crate::observe::process::cleaner_threads;
+use crate::observe::process::cleaner_thread_count;
 use crate::observe::server_log::CleanerLog;
 use crate::ops::cluster::transactions::STATE_TOPIC;
 use crate::ops::offline::repeated_options;
@@ -19,24 +19,24 @@ use crate::ops::retention::host_logs::cleaner_log;
 use crate::present::text::{topic_list, with_period};
 use crate::terms::{CommandLine, TopicPartition};
 
-/// How much of each log file is read unless a thread is missing.
-const RECENT_BYTES: u64 = 2 << 20;
+/// Only this much of the end of each log file is read, unless a cleaner thread is missing.
+const RECENT_LOG_BYTES: u64 = 2 << 20;
 
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    if let Some(off) = disabled(facts) {
+    if let Some(off) = diagnose_disabled(facts) {
         return Some(off);
     }
     let began = facts.started_at.map(|time| time.0);
     let log = facts.log_file.as_ref().map(|path| {
-        CleanerLog::read_last(path, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at))
+        CleanerLog::read_last(path, began, RECENT_LOG_BYTES, &|partition, at| exists_since(facts, partition, at))
     });
-    let CleanerLog { given_up, died } = log.unwrap_or_default();
-    if died.is_some() || lacks_thread(facts) == Some(true) {
-        return Some(dead(facts, died.or_else(|| cleaner_log(facts.host).died).as_deref()));
+    let CleanerLog { uncleanable, thread_error } = log.unwrap_or_default();
+    if thread_error.is_some() || lacks_thread(facts) == Some(true) {
+        return Some(diagnose_dead(facts, thread_error.or_else(|| cleaner_log(facts.host).thread_error).as_deref()));
     }
 
-    let first = given_up.first()?;
-    let names: Vec<_> = given_up.iter().map(|failure| failure.partition.to_string()).collect();
+    let first = uncleanable.first()?;
+    let names: Vec<_> = uncleanable.iter().map(|failure| failure.partition.to_string()).collect();
     let reason = format!(
         "The log cleaner no longer compacts {}.{}",
         topic_list(names.iter().map(String::as_str)),
@@ -50,20 +50,20 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 }
 
 /// Reports a broker that runs without a log cleaner, although it has partitions of compacted topics.
-fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+fn diagnose_disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let host = facts.host;
     // The threads are cheaper to count than the settings are to read.
-    if facts.pid.and_then(cleaner_threads) > Some(0) {
+    if facts.pid.and_then(cleaner_thread_count) > Some(0) {
         return None;
     }
-    let config = EffectiveConfig::in_effect(host, host.current_topics());
+    let config = EffectiveConfig::in_effect(host, host.topics_with_log());
     let settings = config.broker_settings_with_prefix("log.cleaner.");
     let (key, value) = [("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")]
         .into_iter()
         .find(|(key, off)| settings.get(key).is_some_and(|value| value.trim().eq_ignore_ascii_case(off)))?;
     let mut topics: BTreeSet<&str> = facts.dirs.partitions.iter().map(|partition| partition.topic.as_str()).collect();
     topics.retain(|topic| {
-        [GROUPS_TOPIC, STATE_TOPIC].contains(topic) || config.of(topic).0.cleanup_policy.value.compacts()
+        [GROUPS_TOPIC, STATE_TOPIC].contains(topic) || config.for_topic(topic).0.cleanup_policy.value.compacts()
     });
     if topics.is_empty() || config.may_be_edited(ConfigSource::Static) {
         return None;
@@ -74,7 +74,7 @@ fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     Some(Diagnosis::new("cleaner_off", Harm::Upkeep, reason, step))
 }
 
-fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
+fn diagnose_dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
     let reason = format!("A log cleaner thread has died, so compacted topics can keep growing.{}", cause_text(cause));
     let step = if cause.is_some_and(|cause| cause.contains("OutOfMemoryError")) {
         "Give the JVM more of the memory that it ran out of, then restart the broker when preflight --stop allows it."
@@ -99,22 +99,22 @@ fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
     let id = facts.host.node_id()?;
     let has_fewer = |setting: &dyn Fn(&str) -> Option<String>| {
         let is_off = setting("log.cleaner.enable").is_some_and(|text| text.eq_ignore_ascii_case("false"));
-        let wanted = setting("log.cleaner.threads").map_or(Some(1), |text| text.parse::<u64>().ok())?;
-        Some(!is_off && cleaner_threads(pid)? < wanted)
+        let configured = setting("log.cleaner.threads").map_or(Some(1), |text| text.parse::<u64>().ok())?;
+        Some(!is_off && cleaner_thread_count(pid)? < configured)
     };
     if !has_fewer(&|key| facts.host.candidate.broker.properties.get(key).cloned())? {
         return Some(false);
     }
-    let settings = facts.ask(async |live| broker_settings(&live.client, id).await)?;
+    let settings = facts.ask_cluster(async |live| broker_settings(&live.client, id).await)?;
     has_fewer(&|key| settings.get(key)?.value.clone())
 }
 
-/// Checks whether the dir of `partition` has existed since the Unix time `ms`. An older failure no longer counts,
+/// Checks whether the dir of `partition` has existed since the Unix time `since_ms`. An older failure no longer counts,
 /// because the cleaner forgets a partition that was deleted, moved away or created again.
-fn exists_since(facts: &RunningFacts<'_>, partition: &TopicPartition, ms: i64) -> bool {
-    let created =
+fn exists_since(facts: &RunningFacts<'_>, partition: &TopicPartition, since_ms: i64) -> bool {
+    let created_seconds =
         |dir: std::fs::Metadata| i64::try_from(dir.created().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs()).ok();
     let dirs = facts.host.log_dirs.iter();
     let mut found = dirs.filter_map(|dir| dir.join(partition.to_string()).metadata().ok());
-    found.any(|stat| created(stat).is_none_or(|seconds| seconds <= ms / 1000))
+    found.any(|stat| created_seconds(stat).is_none_or(|seconds| seconds <= since_ms / 1000))
 }

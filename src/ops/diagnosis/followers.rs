@@ -1,7 +1,8 @@
 //! Finds followers that cannot reach their leader, keep leaving the ISR, or stay out of it, and a replication throttle
-//! that keeps them from catching up. `super::replication` calls these rules for a running broker.
+//! that keeps them from catching up. `super::diagnose_replication` calls these rules for a running broker.
 //!
 //! A follower is *flapping* if it keeps dropping out of the ISR without a restart, and each such exit is a *stall*.
+//! `facts.image` is the cluster metadata. It can be missing, as in ZooKeeper mode.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use crate::host::last_run::modified_at;
 use crate::host::{Host, HostAccess, find_candidates, only_candidate};
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::sample::{
-    FOLLOWER_RATE, LEADER_RATE, THROTTLED_FOLLOWERS, THROTTLED_LEADERS, lists_replica,
+    FOLLOWER_RATE_KEY, LEADER_RATE_KEY, THROTTLED_FOLLOWERS_KEY, THROTTLED_LEADERS_KEY, throttle_list_has_replica,
 };
 use crate::observe::cluster::{LagCause, ReplicaRow};
 use crate::observe::server_log::{FailedFetches, Symptoms};
@@ -26,7 +27,7 @@ use crate::ops::offline::planning_options;
 use crate::ops::startup::catch_up::metadata_dir;
 use crate::plan::preflight::{Problem, min_isr_of, stop_problem};
 use crate::present::replicas::ReplicaReport;
-use crate::present::replication::{self, alter_topics, perhaps_throttled, throttled};
+use crate::present::replication::{self, alter_topics_command, perhaps_throttled, throttled};
 use crate::present::text::plural;
 use crate::route::next_step::NextStep;
 use crate::terms::{CommandLine, Recurrence, TopicPartition};
@@ -43,9 +44,9 @@ const MIN_THROTTLE_SECONDS: u64 = 120;
 
 /// Returns a cause for each leader from which this broker's fetches have failed for longer than a failover takes.
 pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
-    let leads =
+    let leads_own_partition =
         |leader: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, state)| state.leader == Some(leader));
-    // A new controller gives a dead leader a whole session before it replaces it.
+    // A newly elected controller waits for a whole `broker.session.timeout.ms` before it replaces a dead leader.
     let could_fail_over = || {
         let elected_at = metadata_dir(facts.host).and_then(|dir| modified_at(&dir.join(QUORUM_STATE)));
         elected_at.is_none_or(|at| facts.now.seconds_since(at) >= FAILOVER_SECONDS)
@@ -53,7 +54,7 @@ pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let failing = facts.log.failed_fetches.iter().filter(|(leader, fetches)| {
         fetches.times.seconds() >= FAILOVER_SECONDS
             && fetches.times.is_ongoing(facts.now, FailedFetches::MAX_SILENCE_MS)
-            && leads(**leader)
+            && leads_own_partition(**leader)
             && could_fail_over()
     });
     let follower = facts.host.node_id();
@@ -65,7 +66,7 @@ pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 /// Returns the flapping brokers that share a partition with this one. The server log shows only the partitions that
 /// this broker leads, and the metadata log only the time since its last snapshot.
 fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
-    let shares =
+    let shares_partition =
         |id: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, state)| state.replicas.contains(&id));
     let by_metadata = facts.image.iter().flat_map(|image| image.isr_exits.all());
     // The server log does not show a follower's restart, so it also counts the stalls of the former process.
@@ -74,14 +75,15 @@ fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
     let all = by_metadata.chain(by_log);
     all.filter(|(id, exits)| {
         exits.count() >= MIN_STALLS
+            // The pauses between stalls set how long the flapping counts as ongoing. One outlier must not extend that.
             && exits.without_longest_pause().is_ongoing(facts.now, STEADY_MS)
             && !facts.is_down(*id)
-            && shares(*id)
+            && shares_partition(*id)
     })
     .collect()
 }
 
-pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
+pub(super) fn diagnose_flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let found = flappers(facts).into_iter();
     found.map(|(id, exits)| FollowerCause { follower: Some(id), diagnosis: replication::flapping(id, exits) }).collect()
 }
@@ -89,38 +91,41 @@ pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 /// Returns a cause that the replicas' `report` cannot show: a lost controller quorum, or a flapping follower. It reads
 /// the logs of this host's broker, which must be running and in the same cluster.
 pub(crate) fn cause_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
+    // Without a broker on this host, there are no logs to read.
     report.node_id?;
     let candidate = find_candidates(context).and_then(only_candidate).ok()?;
-    let host = Host::open_in_any_state(context, candidate, HostAccess::FILES).ok().filter(|host| {
-        host.broker_state.is_running() && host.identity.cluster_id == report.sample.metadata.cluster_id
-    })?;
+    let host = Host::open_in_any_state(context, candidate, HostAccess::FILES).ok()?;
+    if !host.broker_state.is_running() || host.identity.cluster_id != report.sample.metadata.cluster_id {
+        return None;
+    }
     if report.quorum.is_none()
         && let Some(lost) = outage::diagnose_quorum(&host)
     {
         return Some(lost);
     }
-    let found = flapping(&RunningFacts::read(context, &host));
-    let is_shown = |cause: &FollowerCause| {
+    let found = diagnose_flapping(&RunningFacts::read(context, &host));
+    let is_in_report = |cause: &FollowerCause| {
         report.rows.iter().any(|row| Some(row.broker) == cause.follower && row.replicas.len() > 1)
     };
-    found.into_iter().find(is_shown).map(|cause| cause.diagnosis)
+    found.into_iter().find(is_in_report).map(|cause| cause.diagnosis)
 }
 
-/// Returns the replicas of this broker that do not catch up. Their files show that without a second sample.
-pub(super) fn stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
+/// Reports this broker's out-of-sync replicas whose files are no longer written. Unlike a stall, that state lasts.
+pub(super) fn diagnose_stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
     let host = facts.host;
     let image = facts.image.as_ref()?;
     let node = host.node_id().filter(|id| !facts.is_down(*id) && !host.topics().is_zookeeper)?;
-    let able_since = image.isr_exits.last_chance(node).max(facts.started_at)?;
-    let served: Vec<_> = host.log_dirs.iter().filter(|dir| !host.broker_state.is_offline(dir)).collect();
+    // The idle time starts no earlier than the broker's start, its unfencing, or a new leader of one of its partitions.
+    let could_fetch_since = image.isr_exits.last_chance(node).max(facts.started_at)?;
+    let online_dirs: Vec<_> = host.log_dirs.iter().filter(|dir| !host.broker_state.is_offline(dir)).collect();
     let out = facts.own_partitions().filter(|(_, _, state)| state.leader.is_some() && !state.isr.contains(&node));
     let lagging = out.filter_map(|(topic, number, _)| {
         let partition = TopicPartition::new(topic, number);
-        let written = served.iter().find_map(|dir| last_write(&dir.join(partition.to_string())))?;
-        // The mtime of a file and the time of a log line come from clocks of different precision.
+        let written = online_dirs.iter().find_map(|dir| last_write(&dir.join(partition.to_string())))?;
+        // A failure counts unless the replica was written at least a second later. The two clocks differ in precision.
         let failed = facts.log.failed_partitions.get(&partition);
         let failed = failed.filter(|failure| written.seconds_since(failure.times.last()) == 0);
-        let idle_seconds = facts.now.seconds_since(written.max(able_since));
+        let idle_seconds = facts.now.seconds_since(written.max(could_fetch_since));
         Some(OutOfSyncReplica { failure: failed.map(|failure| failure.error.clone()), partition, idle_seconds })
     });
     let replicas = CommandLine::replicas().with(&planning_options(facts.context)).to_string();
@@ -129,15 +134,15 @@ pub(super) fn stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
 }
 
 /// Returns the running followers that this leader has removed from an ISR, and that have not restarted since.
-pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
+pub(super) fn diagnose_behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let node = facts.host.node_id();
-    let out = facts.image.iter().flat_map(|image| image.isr_exits.still_out());
-    let found = out.filter_map(|(id, at)| {
+    let still_out = facts.image.iter().flat_map(|image| image.isr_exits.still_out());
+    let found = still_out.filter_map(|(id, at)| {
         let seconds = u64::try_from(facts.now.0.saturating_sub(at.0) / 1000).ok()?;
-        let is_missed = facts
+        let is_missing_from_isr = facts
             .own_partitions()
             .any(|(_, _, state)| state.leader == node && state.replicas.contains(&id) && !state.isr.contains(&id));
-        (seconds >= FAILOVER_SECONDS && is_missed && !facts.is_down(id))
+        (seconds >= FAILOVER_SECONDS && is_missing_from_isr && !facts.is_down(id))
             .then(|| FollowerCause { follower: Some(id), diagnosis: replication::follower_behind(id, Some(seconds)) })
     });
     found.collect()
@@ -145,14 +150,15 @@ pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 
 /// Returns the failing fetches and the ISR exits that a server log shows by itself, without the broker's metadata.
 pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
-    let is_ongoing = |fetches: &FailedFetches| fetches.times.is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS);
+    let is_ongoing =
+        |fetches: &FailedFetches| fetches.times.is_ongoing(log.last_line_time(), FailedFetches::MAX_SILENCE_MS);
     let fetches = log.failed_fetches.iter().filter(|(_, fetches)| is_ongoing(fetches));
     let fetches = fetches.map(|(id, fetches)| replication::cannot_connect(*id, fetches));
     let exits = log.isr_exits.all().filter_map(|(id, stalls)| {
         if stalls.count() >= MIN_STALLS {
             return Some(replication::flapping(id, stalls));
         }
-        log.isr_exits.still_out().any(|follower| follower.0 == id).then(|| replication::follower_behind(id, None))
+        log.isr_exits.still_out().any(|(follower, _)| follower == id).then(|| replication::follower_behind(id, None))
     });
     fetches.chain(exits).collect()
 }
@@ -160,7 +166,10 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
 /// Returns a problem if partitions would depend on a flapping follower once this broker is stopped. `min_isr` is the
 /// broker's static setting.
 pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Option<i32>) -> Option<Problem> {
-    let facts = host.broker_state.is_running().then(|| RunningFacts::read(context, host))?;
+    if !host.broker_state.is_running() {
+        return None;
+    }
+    let facts = RunningFacts::read(context, host);
     let node = host.node_id()?;
     let image = facts.image.as_ref()?;
     let flappers = flappers(&facts);
@@ -170,7 +179,10 @@ pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Opti
             state.replicas.contains(id)
                 && steady.count() < usize::try_from(min_isr_of(image, topic, min_isr)).unwrap_or(1)
         });
-        let count = Some(exposed.count() as u64).filter(|count| *count > 0)?;
+        let count = exposed.count() as u64;
+        if count == 0 {
+            return None;
+        }
         let found = replication::flapping(*id, stalls);
         let partitions = plural(count, "partition", "partitions");
         let text = format!("{} Without this broker, {partitions} would refuse writes each time.", found.reason);
@@ -187,21 +199,28 @@ pub(super) fn throttle_holding_back(facts: &RunningFacts<'_>) -> Option<Follower
     for (topic, number, state) in facts.own_partitions().filter(|(_, _, state)| state.isr.len() < state.replicas.len())
     {
         let Some(leader) = state.leader else { continue };
-        let applies = |list, rate, broker| {
-            image.topic_config(topic, list).is_some_and(|replicas| lists_replica(replicas, number, broker))
-                && [Some(broker), None].iter().any(|id| image.broker_config(*id, rate).is_some())
+        let throttles = |list_key, rate_key, broker| {
+            image
+                .topic_config(topic, list_key)
+                .is_some_and(|replicas| throttle_list_has_replica(replicas, number, broker))
+                && [Some(broker), None].iter().any(|id| image.broker_config(*id, rate_key).is_some())
         };
         let behind = state.replicas.iter().filter(|id| !state.isr.contains(id) && !facts.is_down(**id));
-        let ours = behind.filter(|id| [**id, leader].contains(&node));
-        let held = ours.filter(|id| {
-            applies(THROTTLED_FOLLOWERS, FOLLOWER_RATE, **id) || applies(THROTTLED_LEADERS, LEADER_RATE, leader)
+        let with_this_broker = behind.filter(|id| [**id, leader].contains(&node));
+        let throttled_ids = with_this_broker.filter(|id| {
+            throttles(THROTTLED_FOLLOWERS_KEY, FOLLOWER_RATE_KEY, **id)
+                || throttles(THROTTLED_LEADERS_KEY, LEADER_RATE_KEY, leader)
         });
-        topics.extend(held.map(|_| topic.to_owned()));
+        topics.extend(throttled_ids.map(|_| topic.to_owned()));
     }
-    let replicas = Some(topics.len() as u64).filter(|count| *count > 0)?;
+    if topics.is_empty() {
+        return None;
+    }
+    // So far, `topics` has one entry for each throttled replica.
+    let replicas = topics.len() as u64;
     topics.dedup();
     let scope = ReplicaScope { topics, ..ReplicaScope::default() };
-    let measured = facts.ask(async |live: &BlockingClient| {
+    let measured = facts.ask_cluster(async |live: &BlockingClient| {
         let report = inspect_replicas(facts.context, live, &scope).await.ok()?;
         Some(throttle_in_sample(facts.context, &report, &live.bootstrap()))
     });
@@ -223,21 +242,21 @@ pub(crate) fn throttle_removal(context: &Context, report: &ReplicaReport, bootst
 /// limit gives a lower bound of the time instead. The throttle of a running reassignment is intended, and is left out.
 fn throttle_in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Option<FollowerCause> {
     // The replicas that a follower fetches from one leader share the limit, on whichever side it is set.
-    let mut groups: BTreeMap<_, Vec<&ReplicaRow>> = BTreeMap::new();
-    for row in report.rows.iter().filter(|row| row.catches_up()) {
+    let mut rows_by_throttle: BTreeMap<_, Vec<&ReplicaRow>> = BTreeMap::new();
+    for row in report.rows.iter().filter(|row| row.is_catching_up()) {
         for cause in &row.causes {
             if let LagCause::Throttled { rate } = cause {
-                groups.entry((row.broker, row.leader, *rate)).or_default().push(row);
+                rows_by_throttle.entry((row.broker, row.leader, *rate)).or_default().push(row);
             }
         }
     }
-    groups.into_iter().find_map(|((follower, _, limit), rows)| {
+    rows_by_throttle.into_iter().find_map(|((follower, _, limit), rows)| {
         let lag = rows.iter().filter_map(|row| row.lag_bytes).fold(0, u64::saturating_add);
         let seconds = lag / limit.max(1);
         if seconds < MIN_THROTTLE_SECONDS || rows.iter().any(|row| report.reassignment(row).is_some()) {
             return None;
         }
-        let remove = remove_command(report, &rows, &kafka_options(context, bootstrap))?;
+        let remove = throttle_removal_command(report, &rows, &kafka_options(context, bootstrap))?;
         let diagnosis = throttled(follower, limit, seconds, &remove);
         Some(FollowerCause { follower: Some(follower), diagnosis })
     })
@@ -245,10 +264,10 @@ fn throttle_in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str
 
 /// Returns the command that removes the throttled-replica lists from the topics of `rows`. Kafka's tool refuses to
 /// delete a key that is not set, so it covers only the topics that have the same keys as the first.
-fn remove_command(report: &ReplicaReport, rows: &[&ReplicaRow], connection: &str) -> Option<String> {
+fn throttle_removal_command(report: &ReplicaReport, rows: &[&ReplicaRow], connection: &str) -> Option<String> {
     let keys_of = |topic: &str| {
-        let (leaders, followers) = report.sample.configs.throttled.get(topic)?;
-        let lists = [(THROTTLED_LEADERS, leaders), (THROTTLED_FOLLOWERS, followers)];
+        let (leaders, followers) = report.sample.configs.throttled_replica_lists.get(topic)?;
+        let lists = [(THROTTLED_LEADERS_KEY, leaders), (THROTTLED_FOLLOWERS_KEY, followers)];
         let keys: Vec<_> = lists.iter().filter(|(_, list)| !list.is_empty()).map(|(key, _)| *key).collect();
         Some(keys.join(","))
     };
@@ -256,5 +275,5 @@ fn remove_command(report: &ReplicaReport, rows: &[&ReplicaRow], connection: &str
     topics.dedup();
     let keys = keys_of(topics.first()?)?;
     topics.retain(|topic| keys_of(topic).as_ref() == Some(&keys));
-    Some(alter_topics(connection, &topics, &format!("--delete-config {keys}")))
+    Some(alter_topics_command(connection, &topics, &format!("--delete-config {keys}")))
 }

@@ -22,7 +22,7 @@ use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::host::last_run::modified_at;
 use crate::metadata::{MetadataImage, PartitionImage};
-use crate::observe::container_engine::refresh_output;
+use crate::observe::container_engine::refresh_output_copy;
 use crate::observe::server_log::{ErrorCauseKind, LogLevel, LoggedError, Symptoms};
 use crate::observe::server_log_of;
 use crate::ops::cluster::connection::BlockingClient;
@@ -46,23 +46,23 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
 
-/// Of two diagnoses with the same harm, the earlier one gives the verdict.
+/// The order matters: of two diagnoses with the same harm, the earlier one decides the health check's verdict.
 const RULES: &[Rule] = &[
     |facts| Vec::from_iter(environment::records_left_behind(facts)),
-    |facts| Vec::from_iter(outage::leaderless(facts)),
+    |facts| Vec::from_iter(outage::diagnose_leaderless(facts)),
     |facts| Vec::from_iter(environment::diagnose_open_files(facts)),
     |facts| Vec::from_iter(container_failures(facts.host)),
-    |facts| Vec::from_iter(writes::old_indexes(facts)),
-    replication,
+    |facts| Vec::from_iter(writes::diagnose_old_indexes(facts)),
+    diagnose_replication,
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
     |facts| Vec::from_iter(environment::diagnose_edited_config(facts)),
-    coordinator_state,
-    tls_on_plaintext,
-    past_actions::settings,
+    diagnose_coordinator_state,
+    diagnose_tls_on_plaintext,
+    past_actions::diagnose_temporary_changes,
 ];
 
-/// A client that has been silent for this many ms has given up or was corrected.
-const MAX_SILENCE_MS: i64 = 300_000;
+/// A client that has sent no TLS to a plaintext listener for this many ms has given up or was corrected.
+const MAX_TLS_SILENCE_MS: i64 = 300_000;
 /// The number of different errors that are reported from one log.
 const MAX_ERRORS: usize = 3;
 
@@ -86,7 +86,7 @@ impl<'a> RunningFacts<'a> {
         let pid = host.broker_state.pid();
         let log_file = pid.and_then(|pid| server_log_of(Path::new("/proc"), pid).ok()?);
         let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|path| path.is_file()).cloned());
-        let log_file = log_file.inspect(|file| refresh_output(file));
+        let log_file = log_file.inspect(|file| refresh_output_copy(file));
         let (log, log_state) = read_log(host, log_file.as_deref());
         Self {
             context,
@@ -98,14 +98,14 @@ impl<'a> RunningFacts<'a> {
             log_state,
             log_file,
             dirs: served::PartitionDirs::list(host),
-            image: host.current_topics().image.clone(),
+            image: host.topics_with_log().image.clone(),
         }
     }
 
     /// Asks the cluster. Returns `None` if it does not answer in time.
-    fn ask<T>(&self, question: impl AsyncFnOnce(&BlockingClient) -> Option<T>) -> Option<T> {
+    fn ask_cluster<T>(&self, question: impl AsyncFnOnce(&BlockingClient) -> Option<T>) -> Option<T> {
         let live = BlockingClient::of_host(self.host).ok()?;
-        live.run(async { tokio::time::timeout(ASK_TIMEOUT, question(&live)).await.ok()? })
+        live.block_on(async { tokio::time::timeout(ASK_TIMEOUT, question(&live)).await.ok()? })
     }
 
     /// Returns the topic, the number and the state of each partition with a replica on this broker.
@@ -127,7 +127,7 @@ fn read_log(host: &Host, file: Option<&Path>) -> (Symptoms, SourceState) {
     let Some(file) = file else {
         return match of_journal() {
             Some(log) => (log, SourceState::Read),
-            None if host.context().whose == DataOrigin::Demo => (Symptoms::default(), SourceState::Read),
+            None if host.context().data_origin == DataOrigin::Demo => (Symptoms::default(), SourceState::Read),
             None => (Symptoms::default(), SourceState::OutOfReach),
         };
     };
@@ -155,18 +155,17 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
     let facts = RunningFacts::read(context, host);
     let mut found = diagnose_deleted(context, host, facts.image.as_deref());
     let mut sources = CheckSources::default();
-    match outage::frozen(&facts).or_else(|| outage::hung(&facts)) {
+    if let Some(frozen) = outage::diagnose_frozen(&facts).or_else(|| outage::diagnose_hung(&facts)) {
         // No other rule runs, because a frozen or hung broker has outdated logs and answers no request.
-        Some(frozen) => found.push(frozen),
+        found.push(frozen);
+    } else if let Some(lost_quorum) = outage::diagnose_quorum(host) {
         // Without a controller, a dead broker stays leader and in sync, which would mislead the rules about replicas.
-        None if let Some(lost) = outage::diagnose_quorum(host) => {
-            found.extend(environment::diagnose_open_files(&facts).into_iter().chain([lost]));
-        }
-        None => {
-            let served = served::compare(&facts);
-            found.extend(RULES.iter().flat_map(|rule| rule(&facts)).chain(served.gaps));
-            sources = sources.with(CheckSource::Consumers, served.state);
-        }
+        found.extend(environment::diagnose_open_files(&facts));
+        found.push(lost_quorum);
+    } else {
+        let served = served::check_consumers(&facts);
+        found.extend(RULES.iter().flat_map(|rule| rule(&facts)).chain(served.diagnoses));
+        sources = sources.with(CheckSource::Consumers, served.state);
     }
     found.extend(unattended_losses(host));
     found.extend(diagnose_unchecked(host));
@@ -190,19 +189,19 @@ pub(crate) fn diagnose_log(context: &Context, log: &Symptoms) -> Vec<Diagnosis> 
 
 /// Returns the refused writes and the reasons why replicas are out of sync. A symptom, such as a follower that is
 /// behind, is reported only if no cause was found, such as a failing connection or a throttle.
-fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+fn diagnose_replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let mut causes = followers::cannot_connect(facts);
     if causes.is_empty() {
         causes.extend(followers::throttle_holding_back(facts));
     }
     if causes.is_empty() {
-        causes.extend(followers::stalled(facts));
+        causes.extend(followers::diagnose_stalled(facts));
     }
-    causes.extend(followers::flapping(facts));
+    causes.extend(followers::diagnose_flapping(facts));
     if causes.is_empty() {
-        causes = followers::behind(facts);
+        causes = followers::diagnose_behind(facts);
     }
-    let refused = writes::refused(facts, &causes);
+    let refused = writes::diagnose_refused(facts, &causes);
     refused.into_iter().chain(causes.into_iter().map(|cause| cause.diagnosis)).collect()
 }
 
@@ -212,15 +211,15 @@ struct FollowerCause {
     diagnosis: Diagnosis,
 }
 
-fn tls_on_plaintext(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
-    let error = facts.log.error(ErrorCauseKind::TlsOnPlaintext);
-    let ongoing = error.filter(|error| error.times.is_ongoing(facts.now, MAX_SILENCE_MS));
+fn diagnose_tls_on_plaintext(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    let error = facts.log.newest_error(ErrorCauseKind::TlsOnPlaintext);
+    let ongoing = error.filter(|error| error.times.is_ongoing(facts.now, MAX_TLS_SILENCE_MS));
     ongoing.and_then(known_error).into_iter().collect()
 }
 
 /// Reports a coordinator that serves with a part of its state. Kafka logs that once, and does not load it again.
-fn coordinator_state(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
-    Vec::from_iter(facts.log.error(ErrorCauseKind::CoordinatorState).and_then(known_error))
+fn diagnose_coordinator_state(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    Vec::from_iter(facts.log.newest_error(ErrorCauseKind::CoordinatorState).and_then(known_error))
 }
 
 /// Returns the known errors, newest first. Without any, it quotes the newest unknown one.

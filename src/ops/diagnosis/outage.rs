@@ -1,6 +1,6 @@
 //! Finds an outage: a frozen or hung broker, partitions without a leader, or a quorum without an active controller.
 //!
-//! While a node's metadata log grows, the check of its controllers takes only one listing.
+//! A growing metadata log proves that the quorum works, so the controllers are asked only once it has stopped growing.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::format::file_name::HIGH_WATERMARK_CHECKPOINT;
 use crate::format::quantity::short_list;
 use crate::host::Host;
 use crate::host::last_run::modified_at;
-use crate::host::ports::{Ports, controllers, is_dedicated_controller, voter_addresses};
+use crate::host::ports::{PortCheck, is_dedicated_controller, probe_controllers, voter_addresses};
 use crate::observe::ProcessIdentity;
 use crate::observe::cluster::Quorum;
 use crate::ops::DataOrigin;
@@ -25,17 +25,18 @@ use crate::ops::quorum::VoterClients;
 use crate::ops::startup::catch_up::metadata_dir;
 use crate::ops::startup::probe::{StartupProbe, starting_process};
 use crate::plan::preflight::SourceState;
-use crate::present::leaders::brokers;
+use crate::present::leaders::brokers_text;
 use crate::present::replication::quorum_lost;
 use crate::present::text::{capitalized, duration, plural};
-use crate::terms::{CommandLine, rights};
+use crate::terms::{CommandLine, Timestamp, rights};
 
+/// The code of the diagnosis of a frozen process.
 pub(crate) const FROZEN: &str = "broker_frozen";
 /// A controller writes a record every 500 ms, so metadata that is older than this many ms may be outdated.
-const MAX_AGE_MS: i64 = 30_000;
+const MAX_IMAGE_AGE_MS: i64 = 30_000;
 /// The default of `replica.high.watermark.checkpoint.interval.ms`.
 const DEFAULT_CHECKPOINT_MS: u64 = 5_000;
-/// A checkpoint must be this late. By default, the controller has fenced the broker after 9 seconds.
+/// A broker counts as hung once its checkpoint is this overdue. By default, the controller fences it after 9 seconds.
 const MIN_HANG_SECONDS: u64 = 20;
 /// The name of the threads that write the checkpoints. Linux keeps only its first 15 characters.
 const SCHEDULER_THREAD: &str = "kafka-scheduler";
@@ -44,10 +45,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reports a broker that a signal such as SIGSTOP has frozen. Only the process state shows that, because a frozen
 /// broker does not fetch the metadata record that fences it.
-pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let pid = facts.pid.filter(|pid| ProcessIdentity::is_frozen(Path::new("/proc"), *pid))?;
+pub(super) fn diagnose_frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     // A startup may have been frozen to keep it from truncating, and has its own verdict.
-    let has_started = matches!(starting_process(facts.host), Err(StartupProbe::NotStarting));
+    let is_frozen = |pid: &u32| ProcessIdentity::is_suspended(Path::new("/proc"), *pid) && has_started(facts.host);
+    let pid = facts.pid.filter(is_frozen)?;
     let (node, reason) = if is_dedicated_controller(&facts.host.candidate.broker) {
         ("controller", "A signal has frozen the controller, so it takes no part in the quorum.")
     } else {
@@ -57,15 +58,19 @@ pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         )
     };
     let step = format!("Resume it, unless it was frozen on purpose: kill -CONT {pid}");
-    let words = format!("resume the {node}: kill -CONT {pid}");
-    has_started.then(|| Diagnosis::new(FROZEN, Harm::Outage, reason, step).on_screen(None, words))
+    let brief = format!("resume the {node}: kill -CONT {pid}");
+    Some(Diagnosis::new(FROZEN, Harm::Outage, reason, step).with_dashboard_step(None, brief))
+}
+
+fn has_started(host: &Host) -> bool {
+    matches!(starting_process(host), Err(StartupProbe::NotStarting))
 }
 
 /// Finds a JVM that hangs, which needs neither a peer nor a login.
 ///
 /// Two independent threads write all the time: one the metadata log, and one the high watermarks. A lost quorum stops
 /// only the first. A stalled data disk may stop only the second, whose thread then waits in the kernel.
-pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+pub(super) fn diagnose_hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let host = facts.host;
     let checkpoints = host.log_dirs.iter().map(|dir| dir.join(HIGH_WATERMARK_CHECKPOINT));
     let written_at = checkpoints.filter_map(|file| unless_hung(&file, modified_at)?).max()?;
@@ -77,7 +82,7 @@ pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let interval_ms = setting.map_or(Ok(DEFAULT_CHECKPOINT_MS), |value| value.trim().parse()).ok()?;
     let min_seconds = MIN_HANG_SECONDS + interval_ms / 1000;
     let seconds = facts.now.seconds_since(written_at);
-    if seconds < min_seconds || !matches!(starting_process(host), Err(StartupProbe::NotStarting)) {
+    if seconds < min_seconds || !has_started(host) {
         return None;
     }
     let reason = if ProcessIdentity::waits_for_disk(Path::new("/proc"), facts.pid?, SCHEDULER_THREAD) {
@@ -92,25 +97,28 @@ pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
             duration(seconds)
         )
     };
-    let words = "check its GC log and its disks, and restart it if it stays hung.";
-    let step = format!("{} This prints a thread dump to its output: kill -QUIT {}", capitalized(words), facts.pid?);
-    Some(Diagnosis::new("broker_hung", Harm::Outage, reason, step).on_screen(None, words))
+    let brief = "check its GC log and its disks, and restart it if it stays hung.";
+    let step = format!("{} This prints a thread dump to its output: kill -QUIT {}", capitalized(brief), facts.pid?);
+    Some(Diagnosis::new("broker_hung", Harm::Outage, reason, step).with_dashboard_step(None, brief))
 }
 
 /// Reports the partitions without a leader. It is only a note, because the verdict is about this broker.
-pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let image = facts.image.as_ref().filter(|image| facts.now.0.saturating_sub(image.timestamp.0) <= MAX_AGE_MS)?;
+pub(super) fn diagnose_leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let age_ms = |at: Timestamp| facts.now.0.saturating_sub(at.0);
+    let image = facts.image.as_ref().filter(|image| age_ms(image.timestamp) <= MAX_IMAGE_AGE_MS)?;
     let mut names = Vec::new();
     let mut down = BTreeSet::new();
     for (topic, number, state) in image.partitions().filter(|(_, _, state)| state.leader.is_none()) {
         names.push(format!("{topic}-{number}"));
         down.extend(state.leader_candidates().iter().copied().filter(|id| facts.is_down(*id)));
     }
-    let count = Some(names.len() as u64).filter(|count| *count > 0)?;
-    let awaited = (!down.is_empty()).then(|| format!(" The cluster waits for {}.", brokers(down)));
+    if names.is_empty() {
+        return None;
+    }
+    let awaited = (!down.is_empty()).then(|| format!(" The cluster waits for {}.", brokers_text(down)));
     let reason = format!(
         "{} offline, without a leader: {}.{}",
-        plural(count, "partition is", "partitions are"),
+        plural(names.len() as u64, "partition is", "partitions are"),
         short_list(names, 3),
         awaited.unwrap_or_default()
     );
@@ -128,14 +136,19 @@ fn silent_seconds(host: &Host) -> Option<u64> {
     (seconds >= MAX_SILENCE_SECONDS).then_some(seconds)
 }
 
+/// Reports a controller quorum without a leader. The controllers are asked only if the metadata log is silent.
 pub(crate) fn diagnose_quorum(host: &Host) -> Option<Diagnosis> {
     silent_seconds(host)?;
-    let state = host.topics().node.as_ref().and_then(|node| node.quorum.as_ref()?.as_ref().ok());
-    let voters: Vec<_> = host.reach_voters().into_iter().map(|(_, voter)| voter).collect();
-    let voters = if voters.is_empty() { controllers(&host.candidate.broker, Ports::Try) } else { voters };
+    let state = host.topics().node.as_ref().and_then(|node| node.quorum_state.as_ref()?.as_ref().ok());
+    let voters: Vec<_> = host.probe_voters().into_iter().map(|(_, voter)| voter).collect();
+    let voters = if voters.is_empty() { probe_controllers(&host.candidate.broker, PortCheck::Probe) } else { voters };
     let facts = QuorumFacts {
         controllers: voters.len(),
-        unreachable: voters.into_iter().filter(|voter| voter.refused.is_some()).map(|voter| voter.address).collect(),
+        unreachable: voters
+            .into_iter()
+            .filter(|voter| voter.connect_error.is_some())
+            .map(|voter| voter.address)
+            .collect(),
         is_leaderless: state.is_some_and(|state| state.leader_id < 0),
         answer: match ask_controller(host) {
             Some(Ok(_)) => ControllerAnswer::Answered,
@@ -148,9 +161,9 @@ pub(crate) fn diagnose_quorum(host: &Host) -> Option<Diagnosis> {
     facts.is_lost().then(|| quorum_lost(&facts))
 }
 
-/// A growing metadata log shows a working quorum. Beside a silent one, `quorum-state` must be readable.
+/// Returns whether the quorum could be checked. `quorum-state` is needed only if the metadata log has stopped growing.
 pub(super) fn quorum_state_file(host: &Host) -> SourceState {
-    let state = host.topics().node.as_ref().and_then(|node| node.quorum.as_ref());
+    let state = host.topics().node.as_ref().and_then(|node| node.quorum_state.as_ref());
     match state {
         Some(Err(cause)) if silent_seconds(host).is_some() => SourceState::missing(
             format!("It is unknown whether the controller quorum has a leader: {cause}."),
@@ -161,13 +174,13 @@ pub(super) fn quorum_state_file(host: &Host) -> SourceState {
 }
 
 /// Returns the age of a running node's metadata, unless the node is known to have the newest records.
-pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
-    if !host.broker_state.is_running() || host.context().whose == DataOrigin::Demo {
+pub(crate) fn outdated_metadata_seconds(host: &Host) -> Option<u64> {
+    if !host.broker_state.is_running() || host.context().data_origin == DataOrigin::Demo {
         return None;
     }
     let seconds = silent_seconds(host)?;
-    let end = host.current_topics().image.as_ref()?.next_offset;
-    // A quorum without idle records is silent until something changes.
+    let end = host.topics_with_log().image.as_ref()?.next_offset;
+    // A controller may be set to write nothing while idle. A silent log is then current if it has all records.
     let is_current = matches!(ask_controller(host), Some(Ok(quorum)) if quorum.high_watermark <= end);
     (!is_current).then_some(seconds)
 }
@@ -175,12 +188,12 @@ pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
 /// No active controller has answered, although the node that was asked works.
 pub(crate) struct NoActiveController;
 
-/// Returns `None` if it is unknown whether there is an active controller.
+/// Asks for the state of the quorum. Returns `None` if it is unknown whether there is an active controller.
 fn ask_controller(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
     if !is_dedicated_controller(&host.candidate.broker) {
         return ask_through_broker(host);
     }
-    let voters = voter_addresses(&host.candidate.broker, &host.current_topics().voters);
+    let voters = voter_addresses(&host.candidate.broker, &host.topics_with_log().voters);
     match VoterClients::new(host.context(), &host.candidate).ask(&voters).leader_view {
         Ok(quorum) => Some(Ok(quorum)),
         Err(NoLeaderView::NoLeader) => Some(Err(NoActiveController)),
@@ -188,12 +201,15 @@ fn ask_controller(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
     }
 }
 
-/// Returns `None` if the broker itself gives no answer, or refuses the request.
+/// Asks the broker for the state of the quorum. Returns `None` if the broker itself gives no answer, or refuses.
 pub(crate) fn ask_through_broker(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
     let live = BlockingClient::of_host(host).ok()?;
-    live.run(async {
+    live.block_on(async {
         tokio::time::timeout(ANSWER_TIMEOUT, live.client.metadata(Some(&[]))).await.ok()?.ok()?;
-        let answer = tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await;
-        answer.map(Result::ok).map_err(|_| NoActiveController).transpose()
+        // The broker forwards this request to the active controller, so a timeout means that there is none.
+        match tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await {
+            Ok(answer) => answer.ok().map(Ok),
+            Err(_) => Some(Err(NoActiveController)),
+        }
     })
 }

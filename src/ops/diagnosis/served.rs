@@ -13,14 +13,14 @@ use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::client::{Client, ClientError, topic_names};
 use crate::disk::{RealStorage, unless_hung};
-use crate::engine::{TxnIndexCheck, topic_id};
+use crate::engine::{TxnIndexCheck, read_topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::host::Host;
-use crate::host::metadata::read_node;
+use crate::host::metadata::read_local_node;
 use crate::host::ports::is_dedicated_controller;
 use crate::mirror::GROUPS_TOPIC;
 use crate::observe::process::OpenFileUsage;
-use crate::ops::admin::abort::export_first;
+use crate::ops::admin::abort::advice_to_export_first;
 use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::leaders::groups::{compare_commits, has_recent_cut};
@@ -38,8 +38,8 @@ use crate::route::next_step::NextStep;
 use crate::terms::broker_login::{LoginOffer, general_step};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
 
-const HANGING: &str = "hanging_transaction";
-/// The coordinators are not asked about a transaction that this process of the broker has written to within this many ms.
+const HANGING_CODE: &str = "hanging_transaction";
+/// A transaction is not checked for hanging if it was written within this many ms, and since the broker's start.
 const BUSY_MS: u64 = 10_000;
 /// For this many ms after a startup, the groups of all brokers are compared with a sole replica.
 const AFTER_STARTUP_MS: i64 = 3_600_000;
@@ -77,26 +77,25 @@ impl PartitionDirs {
     }
 }
 
-pub(super) struct Served {
+pub(super) struct ConsumerCheck {
     /// Why consumers do not get some records.
-    pub(super) gaps: Vec<Diagnosis>,
-    /// Whether the comparison was complete.
+    pub(super) diagnoses: Vec<Diagnosis>,
     pub(super) state: SourceState,
 }
 
-/// Why a comparison is incomplete, worst first.
+/// Why the check is incomplete, worst first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Doubt {
+enum CheckGap {
     Failed(String),
     Denied,
     /// The broker is too old for the request, or has too many groups.
     OutOfReach,
 }
 
-impl From<ClientError> for Doubt {
+impl From<ClientError> for CheckGap {
     fn from(error: ClientError) -> Self {
         match error {
-            ClientError::Refused { code, .. } if code.is_denial() => Self::Denied,
+            ClientError::Refused { code, .. } if code.is_acl_denial() => Self::Denied,
             ClientError::Unsupported { .. } => Self::OutOfReach,
             error => Self::Failed(error.in_one_line()),
         }
@@ -104,45 +103,46 @@ impl From<ClientError> for Doubt {
 }
 
 /// Looks for each fault that the top of this file names, and notes whether the cluster answered every question.
-pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
-    let mut doubts = Vec::new();
-    let hanging = ask(facts, STATE_TOPIC, &mut doubts, hanging_transactions);
-    let beyond = ask(facts, GROUPS_TOPIC, &mut doubts, commits_beyond_cut);
-    let epochs = if may_have_lost(facts) { ask(facts, STATE_TOPIC, &mut doubts, stale_epochs) } else { Vec::new() };
+pub(super) fn check_consumers(facts: &RunningFacts<'_>) -> ConsumerCheck {
+    let mut reasons = Vec::new();
+    let hanging = ask_coordinators(facts, STATE_TOPIC, &mut reasons, hanging_transactions);
+    let beyond = ask_coordinators(facts, GROUPS_TOPIC, &mut reasons, commits_beyond_cut);
+    let epochs = may_have_lost_log_end(facts).then(|| ask_coordinators(facts, STATE_TOPIC, &mut reasons, stale_epochs));
     let gaps = [
         forgotten_topics(facts),
         wrong_txn_indexes(facts),
         describe_hanging(facts, &hanging),
-        describe_beyond(facts, beyond),
+        describe_commits_beyond_cut(facts, beyond),
         // A stale epoch is still found after the operator has fixed it, so it comes last and hides no other step.
-        describe_stale(&epochs),
+        describe_stale_epochs(&epochs.unwrap_or_default()),
     ];
-    let unchecked = "The transactions and the consumer groups were not checked";
-    let state = match doubts.into_iter().min() {
-        // A demo does not simulate every request.
-        _ if facts.context.whose == DataOrigin::Demo => SourceState::Read,
+    let lead = "The transactions and the consumer groups were not checked";
+    // A demo does not simulate every request.
+    let worst_reason = if facts.context.data_origin == DataOrigin::Demo { None } else { reasons.into_iter().min() };
+    let state = match worst_reason {
         None => SourceState::Read,
-        Some(Doubt::Failed(cause)) => {
+        Some(CheckGap::Failed(cause)) => {
             let options = planning_options(facts.context);
             let transactions = CommandLine::transactions().with(&options);
             let groups = CommandLine::groups().with(&options);
             let next = format!("Check again in a moment. If this stays, run `{transactions}` and `{groups}`.");
-            SourceState::missing(format!("{unchecked}: {cause}."), next)
+            SourceState::missing(format!("{lead}: {cause}."), next)
         }
-        Some(Doubt::Denied) if facts.host.login_offer() != LoginOffer::Nothing => {
-            SourceState::missing(format!("{unchecked}, because ACLs deny that without a login."), general_step())
+        Some(CheckGap::Denied) if facts.host.login_offer() != LoginOffer::Nothing => {
+            SourceState::missing(format!("{lead}, because ACLs deny that without a login."), general_step())
         }
-        Some(Doubt::Denied | Doubt::OutOfReach) => SourceState::OutOfReach,
+        Some(CheckGap::Denied | CheckGap::OutOfReach) => SourceState::OutOfReach,
     };
-    Served { gaps: gaps.into_iter().flatten().collect(), state }
+    ConsumerCheck { diagnoses: gaps.into_iter().flatten().collect(), state }
 }
 
-/// Asks this broker a `question` about the coordinators that keep their state in `topic`, unless there are none.
-fn ask<T>(
+/// Asks this broker a `question` about the coordinators that keep their state in `topic`, unless there are none. The
+/// question gets the broker's id. If it fails, the result is empty and the cause is added to `reasons`.
+fn ask_coordinators<T>(
     facts: &RunningFacts<'_>,
     topic: &str,
-    doubts: &mut Vec<Doubt>,
-    question: impl AsyncFnOnce(&RunningFacts<'_>, &Client, i32, &mut Vec<Doubt>) -> Result<Vec<T>, Doubt>,
+    reasons: &mut Vec<CheckGap>,
+    question: impl AsyncFnOnce(&RunningFacts<'_>, &Client, i32, &mut Vec<CheckGap>) -> Result<Vec<T>, CheckGap>,
 ) -> Vec<T> {
     let host = facts.host;
     let may_exist =
@@ -155,35 +155,35 @@ fn ask<T>(
         return Vec::new();
     };
     // A broker at its limit of open files accepts no connection, and reporting that must not wait for a timeout.
-    if facts.pid.and_then(OpenFileUsage::of).is_some_and(|files| files.open >= Some(files.soft_limit)) {
-        doubts.push(Doubt::Failed("the broker can open no more connections".to_owned()));
+    if facts.pid.and_then(OpenFileUsage::of_process).is_some_and(|files| files.open_count >= Some(files.soft_limit)) {
+        reasons.push(CheckGap::Failed("the broker can open no more connections".to_owned()));
         return Vec::new();
     }
-    let answer = facts.ask(async |live| {
+    let answer = facts.ask_cluster(async |live| {
         // The answer tells the client the addresses of the brokers.
         Some(match live.client.metadata(Some(&[])).await {
-            Ok(_) => question(facts, &live.client, id, doubts).await,
+            Ok(_) => question(facts, &live.client, id, reasons).await,
             Err(error) => Err(error.into()),
         })
     });
-    let answer = answer.unwrap_or_else(|| Err(Doubt::Failed("the cluster did not answer".to_owned())));
-    answer.unwrap_or_else(|doubt| {
-        doubts.push(doubt);
+    let answer = answer.unwrap_or_else(|| Err(CheckGap::Failed("the cluster did not answer".to_owned())));
+    answer.unwrap_or_else(|reason| {
+        reasons.push(reason);
         Vec::new()
     })
 }
 
-/// Reports the strays of topics that the metadata log has never had, although it begins with the cluster's first record.
+/// Reports the strays of topics that the metadata log has never had, although it begins at offset 0.
 fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let host = facts.host;
     let image = facts.image.as_ref()?;
-    // The proof lists every partition and reads the whole metadata log, so the cheap conditions come first.
-    let is_unknown = |dir: &PathBuf| topic_id(&RealStorage, dir).is_some_and(|id| image.topic_name(id).is_none());
+    // `read_local_node` lists every partition and reads the whole metadata log, so the cheap conditions come first.
+    let is_unknown = |dir: &PathBuf| read_topic_id(&RealStorage, dir).is_some_and(|id| image.topic_name(id).is_none());
     let first_segment = host.candidate.metadata_log()?.join(segment_file_name(Offset::ZERO, FileKind::Log));
     if facts.dirs.strays.is_empty() || !first_segment.exists() || !facts.dirs.strays.iter().any(is_unknown) {
         return None;
     }
-    let node = read_node(host).ok()?;
+    let node = read_local_node(host).ok()?;
     let topics = node.topics_before_log();
     // A migration from ZooKeeper makes strays of the dirs that earlier deletions have left.
     if topics.is_empty() || node.records.state.was_migrated() {
@@ -198,10 +198,11 @@ fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 fn wrong_txn_indexes(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let host = facts.host;
     let state_dir = host.usable_state_dir(facts.context)?;
-    if !host.log_dirs.iter().any(|dir| TxnIndexCheck::has_found_wrong(state_dir, dir)) {
+    if !host.log_dirs.iter().any(|dir| TxnIndexCheck::has_noted_wrong_index(state_dir, dir)) {
         return None;
     }
-    let wrong = TxnIndexCheck::remembered(&RealStorage, &list_segments(&host.log_dirs)?, Some(state_dir)).problems;
+    let wrong =
+        TxnIndexCheck::from_earlier_checks(&RealStorage, &list_segments(&host.log_dirs)?, Some(state_dir)).problems;
     let partitions: BTreeSet<&str> = wrong.iter().filter_map(|problem| problem.partition.as_deref()).collect();
     if partitions.is_empty() {
         return None;
@@ -221,17 +222,17 @@ async fn hanging_transactions(
     facts: &RunningFacts<'_>,
     client: &Client,
     id: i32,
-    doubts: &mut Vec<Doubt>,
-) -> Result<Vec<TransactionRow>, Doubt> {
-    let held: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
+    reasons: &mut Vec<CheckGap>,
+) -> Result<Vec<TransactionRow>, CheckGap> {
+    let partitions: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
     let mut idle = Vec::new();
-    for some in held.chunks(PARTITIONS_PER_REQUEST) {
+    for chunk in partitions.chunks(PARTITIONS_PER_REQUEST) {
         let now = clock::now();
         let is_idle = |written: Timestamp| written.0.abs_diff(now.0) > BUSY_MS || Some(written) < facts.started_at;
-        for (partition, open) in client.open_transactions(id, some).await? {
+        for (partition, open) in client.open_transactions(id, chunk).await? {
             match open {
                 Ok(open) if open.iter().any(|transaction| is_idle(transaction.last_timestamp)) => idle.push(partition),
-                Err(code) if code.is_denial() => doubts.push(Doubt::Denied),
+                Err(code) if code.is_acl_denial() => reasons.push(CheckGap::Denied),
                 // Another error is about a replica that is offline, or has just been removed.
                 _ => {}
             }
@@ -247,8 +248,8 @@ async fn hanging_transactions(
     let causes = unknown
         .map(|row| (&row.partition, &row.reason))
         .chain(report.unchecked.iter().map(|(partition, why)| (partition, why)));
-    doubts.extend(
-        causes.map(|(partition, why)| Doubt::Failed(format!("a transaction is open in {partition}, and {why}"))),
+    reasons.extend(
+        causes.map(|(partition, why)| CheckGap::Failed(format!("a transaction is open in {partition}, and {why}"))),
     );
     report.rows.retain(|row| row.state == TransactionState::Hanging);
     Ok(report.rows)
@@ -264,32 +265,32 @@ fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option
         "A transaction hangs in {partition}, so consumers with read_committed stop at offset {}.{more}",
         offset(start_offset)
     );
-    if let Some(advice) = export_first(context, first) {
-        return Some(Diagnosis::new(HANGING, Harm::Outage, reason, advice));
+    if let Some(advice) = advice_to_export_first(context, first) {
+        return Some(Diagnosis::new(HANGING_CODE, Harm::Outage, reason, advice));
     }
-    let typed = format!("type :{}", abort_command(&partition, start_offset).arguments_text());
+    let dashboard_step = format!("type :{}", abort_command(&partition, start_offset).arguments_text());
     let request = AdminRequest::AbortTransaction { partition, start_offset };
     let abort = subcommand_step(
         context,
         "abort the transaction, which discards its records",
         &request.arguments(),
-        Some(HANGING),
+        Some(HANGING_CODE),
     );
-    let found = Diagnosis::new(HANGING, Harm::Outage, reason, format!("Plan its abort: {}", abort.command()?));
-    Some(match facts.ask(async |live| trial_plan(context, &live.client, &request).await) {
-        Some(_) => with_step(found, &abort).on_screen(None, typed),
+    let found = Diagnosis::new(HANGING_CODE, Harm::Outage, reason, format!("Plan its abort: {}", abort.command()?));
+    // The abort becomes the next step only if it can be planned now.
+    Some(match facts.ask_cluster(async |live| trial_plan(context, &live.client, &request).await) {
+        Some(_) => with_step(found, &abort).with_dashboard_step(None, dashboard_step),
         None => found,
     })
 }
 
-/// Replaces the advice of `found` with the text and the command of `step`.
 fn with_step(found: Diagnosis, step: &NextStep) -> Diagnosis {
     Diagnosis { advice: step.text().unwrap_or_default(), command: step.plan_command().cloned(), ..found }
 }
 
 /// Checks whether a log may have lost its end: the broker has just started and has a partition without another replica,
 /// or a plan of this host has recently truncated a log.
-fn may_have_lost(facts: &RunningFacts<'_>) -> bool {
+fn may_have_lost_log_end(facts: &RunningFacts<'_>) -> bool {
     let has_just_started = facts.started_at.is_some_and(|at| facts.now.0 - at.0 < AFTER_STARTUP_MS);
     has_just_started && facts.own_partitions().any(|(_, _, state)| state.replicas.len() == 1)
         || has_recent_cut(facts.context, facts.host.identity.cluster_id.as_deref())
@@ -297,31 +298,32 @@ fn may_have_lost(facts: &RunningFacts<'_>) -> bool {
 
 /// Returns each transactional id whose coordinator has an older epoch than a partition of broker `id`.
 ///
-/// The partitions are asked first. A coordinator raises an epoch before any partition sees it.
+/// A coordinator raises an epoch before any partition sees it. So the partitions are asked first, and an epoch that is
+/// raised between the two requests does not look stale.
 async fn stale_epochs(
     facts: &RunningFacts<'_>,
     client: &Client,
     id: i32,
-    _: &mut Vec<Doubt>,
-) -> Result<Vec<String>, Doubt> {
-    let held: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
-    let mut written = BTreeMap::new();
-    for some in held.chunks(PARTITIONS_PER_REQUEST) {
-        for (producer, epoch) in client.transactional_epochs(id, some).await? {
-            let highest = written.entry(producer).or_insert(epoch);
+    _: &mut Vec<CheckGap>,
+) -> Result<Vec<String>, CheckGap> {
+    let partitions: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
+    let mut highest_epochs = BTreeMap::new();
+    for chunk in partitions.chunks(PARTITIONS_PER_REQUEST) {
+        for (producer, epoch) in client.transactional_epochs(id, chunk).await? {
+            let highest = highest_epochs.entry(producer).or_insert(epoch);
             *highest = epoch.max(*highest);
         }
     }
     // An empty filter would list every producer.
-    if written.is_empty() {
+    if highest_epochs.is_empty() {
         return Ok(Vec::new());
     }
-    let producers = written.keys().copied().collect();
+    let producers = highest_epochs.keys().copied().collect();
     let mut stale = Vec::new();
-    for coordinator in client.brokers() {
-        for (producer, known) in client.coordinated_producers(coordinator, &producers).await? {
-            if written.get(&producer).is_some_and(|epoch| *epoch > i32::from(known.epoch.0)) {
-                stale.push(known.transactional_id);
+    for coordinator in client.broker_ids() {
+        for (producer, coordinated) in client.coordinated_producers(coordinator, &producers).await? {
+            if highest_epochs.get(&producer).is_some_and(|epoch| *epoch > i32::from(coordinated.epoch.0)) {
+                stale.push(coordinated.transactional_id);
             }
         }
     }
@@ -330,7 +332,7 @@ async fn stale_epochs(
 
 /// Reports the `stale` transactional ids, and advises a new id. Raising the epoch is no cure: if the coordinator's last
 /// state is within a transaction, the partitions refuse the marker, and the coordinator then refuses the producer.
-fn describe_stale(stale: &[String]) -> Option<Diagnosis> {
+fn describe_stale_epochs(stale: &[String]) -> Option<Diagnosis> {
     let (id, others) = stale.split_first()?;
     let more = others_too(others.len(), "other id is affected", "other ids are affected");
     let id = id.escape_debug();
@@ -349,39 +351,39 @@ async fn commits_beyond_cut(
     facts: &RunningFacts<'_>,
     client: &Client,
     id: i32,
-    doubts: &mut Vec<Doubt>,
-) -> Result<Vec<GroupRow>, Doubt> {
-    let held = &facts.dirs.partitions;
-    let may_have_lost = may_have_lost(facts);
-    let others = client.brokers().into_iter().filter(|other| may_have_lost && *other != id);
-    if client.groups_may_be_hidden().await.is_some() {
-        doubts.push(Doubt::Denied);
+    reasons: &mut Vec<CheckGap>,
+) -> Result<Vec<GroupRow>, CheckGap> {
+    let local_partitions = &facts.dirs.partitions;
+    let asks_all_brokers = may_have_lost_log_end(facts);
+    let others = client.broker_ids().into_iter().filter(|other| asks_all_brokers && *other != id);
+    if client.why_groups_may_be_hidden().await.is_some() {
+        reasons.push(CheckGap::Denied);
     }
     let mut groups = Vec::new();
     for coordinator in std::iter::once(id).chain(others) {
-        for group in client.groups(coordinator).await? {
+        for group in client.list_groups(coordinator).await? {
             if groups.len() == MAX_GROUPS {
-                doubts.push(Doubt::OutOfReach);
+                reasons.push(CheckGap::OutOfReach);
                 break;
             }
-            match client.commits(coordinator, &group.id, None).await {
+            match client.committed_offsets(coordinator, &group.id, None).await {
                 Ok(mut commits) => {
-                    commits.retain(|commit| coordinator == id || held.contains(&commit.partition));
+                    commits.retain(|commit| coordinator == id || local_partitions.contains(&commit.partition));
                     groups.push((group, commits));
                 }
-                Err(error) => doubts.push(error.into()),
+                Err(error) => reasons.push(error.into()),
             }
         }
     }
     let compared = compare_commits(facts.context, client, groups).await;
-    let mut rows = compared.map_err(|error| Doubt::Failed(error.in_one_line()))?;
-    let unanswered = rows.iter().find(|row| row.log.is_none() && held.contains(&row.partition));
-    doubts.extend(unanswered.map(|row| Doubt::Failed(format!("no leader reports the end of {}", row.partition))));
+    let mut rows = compared.map_err(|error| CheckGap::Failed(error.in_one_line()))?;
+    let unanswered = rows.iter().find(|row| row.log_range.is_none() && local_partitions.contains(&row.partition));
+    reasons.extend(unanswered.map(|row| CheckGap::Failed(format!("no leader reports the end of {}", row.partition))));
     rows.retain(|row| row.cut.is_some());
     Ok(rows)
 }
 
-fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diagnosis> {
+fn describe_commits_beyond_cut(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diagnosis> {
     let (first, others) = rows.split_first()?;
     let more = others_too(others.len(), "other commit is beyond a cut", "other commits are beyond a cut");
     let reason = format!(
@@ -394,14 +396,15 @@ fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diag
     let request = AdminRequest::ResetGroups(Vec::new());
     let plan = request.command_line().with(&planning_options(facts.context));
     let found = Diagnosis::new(NextStep::BEYOND_CUT, Harm::Risk, reason, format!("Plan its reset: {plan}"));
-    let report = GroupReport { rows, unknown: Vec::new(), share_groups: Vec::new(), is_from_disk: false };
-    let step =
-        facts.ask(async |live| after_groups(ClusterAdmin::new(facts.context, &live.client), &report, &request).await);
+    let report = GroupReport { rows, missing_reasons: Vec::new(), share_groups: Vec::new(), is_from_disk: false };
+    let step = facts.ask_cluster(async |live| {
+        after_groups(ClusterAdmin::new(facts.context, &live.client), &report, &request).await
+    });
     let found = match step {
         Some(step) => with_step(found, &step),
         None => found,
     };
-    Some(found.on_screen(None, "stop the group's consumers, then type :groups --reset"))
+    Some(found.with_dashboard_step(None, "stop the group's consumers, then type :groups --reset"))
 }
 
 /// Returns the sentence that counts the `others` with the same fault, or nothing.

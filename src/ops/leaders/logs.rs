@@ -14,7 +14,7 @@ const MAX_ROUNDS: usize = 1000;
 
 /// The answers of one partition's replicas.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Replicas {
+pub(super) struct ReplicaLogs {
     /// The logs by broker, in the order of the assignment.
     pub(super) logs: Vec<(i32, FollowerLog)>,
     /// Why the epochs of a log are missing, if they are.
@@ -26,28 +26,28 @@ pub(super) async fn replica_logs(
     client: &Client,
     metadata: &ClusterMetadata,
     partitions: &[TopicPartition],
-) -> BTreeMap<TopicPartition, Replicas> {
-    let assigned = |partition: &TopicPartition, broker: i32| {
-        let known = metadata.partitions.get(partition)?;
-        if known.offline.contains(&broker) {
+) -> BTreeMap<TopicPartition, ReplicaLogs> {
+    let assignment_index = |partition: &TopicPartition, broker: i32| {
+        let state = metadata.partitions.get(partition)?;
+        if state.offline_replicas.contains(&broker) {
             return None;
         }
-        known.replicas.iter().position(|id| *id == broker)
+        state.replicas.iter().position(|id| *id == broker)
     };
-    let mut found: BTreeMap<TopicPartition, Replicas> = BTreeMap::new();
+    let mut found: BTreeMap<TopicPartition, ReplicaLogs> = BTreeMap::new();
     for broker in metadata.brokers.iter().map(|broker| broker.id) {
-        let held = partitions.iter().filter(|partition| assigned(partition, broker).is_some());
+        let held = partitions.iter().filter(|partition| assignment_index(partition, broker).is_some());
         let held: Vec<_> = held.cloned().collect();
         // A request that this broker failed to forward says nothing about its replicas.
         client.wait_for_backoff(broker).await;
-        for (partition, log, error) in with_epochs(client, metadata, broker, &held).await {
+        for (partition, log, error) in logs_with_epochs(client, metadata, broker, &held).await {
             let replicas = found.entry(partition).or_default();
             replicas.logs.push((broker, log));
             replicas.epoch_error = replicas.epoch_error.take().or(error);
         }
     }
     for (partition, replicas) in &mut found {
-        (replicas.logs).order_by_key(|(broker, _)| assigned(partition, *broker));
+        (replicas.logs).order_by_key(|(broker, _)| assignment_index(partition, *broker));
     }
     found
 }
@@ -64,7 +64,7 @@ pub(super) async fn removed_replicas(
     let removed = current.partitions.iter().flat_map(|(partition, now)| {
         let before = metadata.partitions.get(partition).into_iter();
         before
-            .flat_map(|known| &known.replicas)
+            .flat_map(|state| &state.replicas)
             .filter(|id| !now.replicas.contains(id))
             .map(|id| (partition.clone(), *id))
     });
@@ -72,7 +72,7 @@ pub(super) async fn removed_replicas(
 }
 
 /// Returns the start and the end of a broker's replicas. `start` selects the local or the tiered start.
-pub(super) async fn offsets_on(
+pub(super) async fn logs_without_epochs(
     client: &Client,
     broker: i32,
     start: OffsetSpec,
@@ -89,26 +89,25 @@ pub(super) async fn offsets_on(
     logs.collect()
 }
 
-/// Returns a broker's logs, each with the reason if its epochs are missing. A round asks about all of them at once.
-pub(super) async fn with_epochs(
+/// Returns a broker's logs, each with the reason if its epochs are missing. Kafka answers for one epoch of a log at a
+/// time, so this takes rounds. A round asks about all logs at once.
+pub(super) async fn logs_with_epochs(
     client: &Client,
     metadata: &ClusterMetadata,
     broker: i32,
     partitions: &[TopicPartition],
 ) -> Vec<(TopicPartition, FollowerLog, Option<String>)> {
-    let logs = offsets_on(client, broker, OffsetSpec::LocalLogStart, partitions).await;
+    let logs = logs_without_epochs(client, broker, OffsetSpec::LocalLogStart, partitions).await;
     let searches = logs.into_iter().map(|(partition, log)| {
-        let current = metadata.partitions.get(&partition).and_then(|known| known.leader_epoch);
+        let current = metadata.partitions.get(&partition).and_then(|state| state.leader_epoch);
         let search = EpochSearch::new(log, current.unwrap_or(LeaderEpoch(-1)));
         (partition, search, None)
     });
     let mut searches: Vec<(TopicPartition, EpochSearch, Option<String>)> = searches.collect();
     for _ in 0..MAX_ROUNDS {
         let questions = searches.iter().filter_map(|(partition, search, error)| {
-            if error.is_some() {
-                return None;
-            }
-            Some(EpochRequest { epoch: search.question()?, partition: partition.clone() })
+            let epoch = search.next_epoch_to_ask()?;
+            error.is_none().then(|| EpochRequest { epoch, partition: partition.clone() })
         });
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {
@@ -116,11 +115,11 @@ pub(super) async fn with_epochs(
         }
         let answers = client.replica_epoch_ends(broker, &questions).await;
         for (partition, search, error) in &mut searches {
-            if error.is_some() || search.question().is_none() {
+            if error.is_some() || search.next_epoch_to_ask().is_none() {
                 continue;
             }
             match answers.as_ref().map(|answers| answers.get(partition)) {
-                Ok(Some(Ok(answer))) => search.answer(answer.epoch.zip(answer.end)),
+                Ok(Some(Ok(answer))) => search.answer(answer.epoch.zip(answer.end_offset)),
                 Ok(Some(Err(code))) => *error = Some(format!("broker {broker} answers with {code}")),
                 Ok(None) => *error = Some(format!("a quota throttles this client on broker {broker}")),
                 Err(cause) => *error = Some(cause.in_one_line()),

@@ -3,8 +3,8 @@
 //! | Module | Job |
 //! |---|---|
 //! | `logs` | Asks replicas for their offsets and epochs |
-//! | `elect`, `reassignments`, `reset` | Plan and send one change each, for `admin::cluster_admin` |
-//! | `groups` | Finds the commits that are beyond a truncation |
+//! | `elect`, `reassignments` | Plan and send one change each, for `admin::cluster_admin` |
+//! | `groups` | Finds the commits that are beyond a truncation, and resets them |
 //! | `next_step` | Chooses the next step about leaders, reassignments and groups |
 //! | `startup` | Finds out whether a stopped broker would become leader |
 
@@ -13,5 +13,4 @@ pub(crate) mod groups;
 mod logs;
 pub(crate) mod next_step;
 pub(crate) mod reassignments;
-pub(crate) mod reset;
 pub(crate) mod startup;

@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::elect::{changed_orders, running};
-use super::groups::{SavedCuts, on_cluster};
+use super::elect::{changed_orders, running_replicas};
+use super::groups::{SavedCuts, report_from_cluster};
 use crate::client::ClusterMetadata;
 use crate::format::file_name::DirName;
 use crate::ops::Context;
-use crate::ops::admin::abort::export_first;
+use crate::ops::admin::abort::advice_to_export_first;
 use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
 use crate::ops::offline::planning_options;
@@ -47,7 +47,6 @@ pub(crate) fn reports_after(loss: &LossAccount) -> Vec<ClientReport> {
     reports.into_iter().flatten().collect()
 }
 
-/// Returns the step that runs those reports.
 pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextStep {
     let code = match reports.first() {
         Some(ClientReport::Transactions) => HANGING,
@@ -59,7 +58,9 @@ pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextSt
     NextStep::from(StepKind::CheckClients { reasons, commands: commands.collect() }).with_code(code)
 }
 
-/// Returns the most urgent step, if there is one. `is_whole` says whether the sample covers the whole cluster.
+/// Returns the most urgent step for a *sample* of the replicas: elect missing leaders, cancel reassignments that wait
+/// for a stopped broker, or restore replica orders after an interrupted election. If the sample covers the cluster
+/// (`is_whole`) and all brokers answered, it then checks the transactions, and all groups (the empty lists).
 pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
     if let Some(step) = for_leaderless(admin, report, is_whole).await {
         return Some(step);
@@ -85,7 +86,7 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
     if let Ok(Some(step)) = tokio::time::timeout(CLIENTS_TIMEOUT, hanging).await {
         return Some(step);
     }
-    let groups = on_cluster(admin.context, admin.client, &[]);
+    let groups = report_from_cluster(admin.context, admin.client, &[]);
     let groups = tokio::time::timeout(CLIENTS_TIMEOUT, groups).await;
     after_groups(admin, &groups.ok()?.ok()?, &AdminRequest::ResetGroups(Vec::new())).await
 }
@@ -95,12 +96,14 @@ async fn for_cut_transaction(admin: ClusterAdmin<'_>, metadata: &ClusterMetadata
     let saved = SavedCuts::read(admin.context, metadata.cluster_id.as_deref()).ok()?;
     let all = metadata.partitions.keys();
     // A coordinator that has lost its state can leave a transaction open in any partition.
-    let is_state_cut = all.clone().any(|partition| partition.topic == STATE_TOPIC && saved.has(partition));
-    let cut: Vec<_> = all.filter(|partition| is_state_cut || saved.has(partition)).cloned().collect();
+    let is_state_cut = all.clone().any(|partition| partition.topic == STATE_TOPIC && saved.has_loss_in(partition));
+    let cut: Vec<_> = all.filter(|partition| is_state_cut || saved.has_loss_in(partition)).cloned().collect();
     let mut rows = transactions_of(admin.client, metadata, &cut).await.rows.into_iter();
     let row = rows.find(|row| row.state == TransactionState::Hanging)?;
-    if let Some(advice) = export_first(admin.context, &row) {
-        return Some(NextStep::from(StepKind::SaveTransaction { partition: row.partition, advice }).with_code(HANGING));
+    if let Some(advice) = advice_to_export_first(admin.context, &row) {
+        return Some(
+            NextStep::from(StepKind::ResolveTransaction { partition: row.partition, advice }).with_code(HANGING),
+        );
     }
     let action = format!("abort the hanging transaction in {}", row.partition);
     let request = AdminRequest::AbortTransaction { partition: row.partition, start_offset: row.start_offset };
@@ -108,11 +111,11 @@ async fn for_cut_transaction(admin: ClusterAdmin<'_>, metadata: &ClusterMetadata
     Some(subcommand_step(admin.context, &action, &request.arguments(), Some(HANGING)))
 }
 
-/// Returns the step for partitions without a leader. It proposes an election only if every replica was compared.
-/// Otherwise it advises waiting for the missing brokers, which may lose less.
+/// Returns the step for partitions without a leader. It delays the election while a running replica is `silent`. If
+/// replicas are `stopped`, it advises bringing them back first, which may lose less than the election.
 async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
     let mut partitions = Vec::new();
-    let mut away = BTreeSet::new();
+    let mut stopped = BTreeSet::new();
     let metadata = &report.sample.metadata;
     let mut unanswered = BTreeSet::new();
     for rows in report.rows.chunk_by(|a, b| a.partition == b.partition) {
@@ -124,28 +127,31 @@ async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whol
             let sampled = report.sample.replicas.get(&(row.partition.clone(), *id));
             sampled.is_some_and(|replica| replica.log_end.is_some())
         };
-        let known = metadata.partitions.get(&row.partition).into_iter();
-        let silent: Vec<_> = known.flat_map(|known| running(metadata, known)).filter(|id| !has_answered(id)).collect();
+        let state = metadata.partitions.get(&row.partition).into_iter();
+        let silent: Vec<_> =
+            state.flat_map(|state| running_replicas(metadata, state)).filter(|id| !has_answered(id)).collect();
         if !silent.is_empty() {
             unanswered.extend(silent);
             continue;
         }
-        away.extend(row.replicas.iter().copied().filter(|id| !has_answered(id)));
+        stopped.extend(row.replicas.iter().copied().filter(|id| !has_answered(id)));
         partitions.push(row.partition.clone());
     }
     if partitions.is_empty() {
-        unanswered.first()?;
+        if unanswered.is_empty() {
+            return None;
+        }
         let step = StepKind::DelayElection { unanswered: unanswered.into_iter().collect() };
         return Some(NextStep::from(step).with_code(NO_LEADER));
     }
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
-    let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
+    let needs_names = !is_whole || report.node_id.is_some_and(|id| stopped.contains(&id));
     let request = AdminRequest::Elect(if needs_names { partitions } else { Vec::new() });
     let step = admin.propose(&request, NO_LEADER).await?;
-    if away.is_empty() {
+    if stopped.is_empty() {
         return Some(step);
     }
-    Some(NextStep::from(StepKind::BringBack { brokers: away, elect: step.command()? }).with_code(NO_LEADER))
+    Some(NextStep::from(StepKind::BringBackReplicas { brokers: stopped, elect: step.command()? }).with_code(NO_LEADER))
 }
 
 /// Returns the step for the commits of `report` that are beyond a cut, if there are any.

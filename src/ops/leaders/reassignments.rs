@@ -13,7 +13,10 @@ use crate::plan::{AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, Re
 use crate::present::partition_text::partition_count;
 use crate::terms::{CommandLine, TopicPartition};
 
-pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Result<Vec<Reassignment>, ClientError> {
+pub(crate) async fn running_reassignments(
+    client: &Client,
+    metadata: &ClusterMetadata,
+) -> Result<Vec<Reassignment>, ClientError> {
     let is_down = |id: &i32| !metadata.is_online(*id);
     let listed = client.reassignments().await?.into_iter();
     let listed = listed.filter(|(partition, _)| metadata.partitions.contains_key(partition));
@@ -32,15 +35,15 @@ pub(crate) async fn plan(
     named: &[TopicPartition],
 ) -> Result<AdminPlan, OpError> {
     let metadata = &client.metadata(None).await?;
-    let mut reassignments = running(client, metadata).await?;
+    let mut reassignments = running_reassignments(client, metadata).await?;
     reassignments.retain(|reassignment| named.contains(&reassignment.partition));
     for partition in named {
-        let known = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
+        let state = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
         let Some(reassignment) = reassignments.iter().find(|reassignment| reassignment.partition == *partition) else {
             continue;
         };
         // With unclean elections enabled, Kafka would cancel it anyway, and delete the only complete replica.
-        if known.isr.iter().all(|id| reassignment.adding.contains(id)) {
+        if state.isr.iter().all(|id| reassignment.adding.contains(id)) {
             let text = format!("no original replica of {partition} is in sync, so a cancel could lose records");
             return Err(OpError::refused(text)
                 .hint(format!("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync. If the partition has no leader, elect one first with {}.", CommandLine::elect())));
@@ -57,12 +60,13 @@ pub(crate) async fn plan(
     Ok(AdminPlan::of_task(task, LossAccount::default()))
 }
 
+/// Sends the cancels, each as a target of `None`, and waits until the metadata no longer lists the new replicas.
 pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> Result<ApplyResult, OpError> {
     let targets = reassignments.iter().map(|reassignment| (reassignment.partition.clone(), None));
     let refused = client.reassign(&targets.collect()).await?;
     let has_ended = |metadata: &ClusterMetadata, reassignment: &Reassignment| {
-        let known = metadata.partitions.get(&reassignment.partition);
-        known.is_some_and(|known| reassignment.adding.iter().all(|id| !known.replicas.contains(id)))
+        let state = metadata.partitions.get(&reassignment.partition);
+        state.is_some_and(|state| reassignment.adding.iter().all(|id| !state.replicas.contains(id)))
     };
     let sent = (reassignments.iter()).filter(|reassignment| !refused.contains_key(&reassignment.partition));
     let topics = topic_names(reassignments.iter().map(|reassignment| &reassignment.partition));

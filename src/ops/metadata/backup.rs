@@ -8,16 +8,16 @@ use std::io::{self, ErrorKind};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use super::node::inspect;
+use super::node::inspect_node;
 use super::other_nodes::high_watermark;
 use super::plans::NO_BACKUP;
-use super::read_node;
+use super::read_local_node;
 use crate::disk::{LogDirListing, RealStorage, files};
-use crate::engine::{backup_dirs, read_current_files, remember_backup_dir, topic_id};
+use crate::engine::{backup_dirs, read_needed_files, read_topic_id, remember_backup_dir};
 use crate::format::file_name::DirName;
 use crate::format::quantity::{duration_text, short_list};
 use crate::host::candidate::real_path;
-use crate::host::metadata::{committed_image, fetch_committed, has_other_controllers, unreadable};
+use crate::host::metadata::{committed_image, fetch_committed_log, has_other_controllers, unreadable_file_error};
 use crate::host::topics::MetadataDamage;
 use crate::host::{Host, TopicSettings};
 use crate::log::{FindingCode, Severity};
@@ -51,10 +51,10 @@ pub(crate) struct SavedMetadataBackup {
 /// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there. The last
 /// one from before each rebuild stays too.
 pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> Result<SavedMetadataBackup, OpError> {
-    let host = inspect(context)?;
-    let node = read_node(&host)?;
+    let host = inspect_node(context)?;
+    let node = read_local_node(&host)?;
     check_outside_log_dirs(dir, &node)?;
-    let (backup, quorum_errors) = take(context, &host, &node)?;
+    let (backup, quorum_errors) = read_current_metadata(context, &host, &node)?;
     let unwritable = |error: io::Error| {
         OpError::failed(format!("cannot write a backup into {}", dir.display()))
             .code(ErrorCode::FileUnwritable)
@@ -68,14 +68,16 @@ pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> 
 
     let mut warnings = Vec::new();
     let mut older = backups_in(dir, &backup.origin.cluster_id).map_err(unwritable)?;
-    let mut same = None;
+    let mut identical = None;
     // A file that cannot be read is left alone, and does not count as one of the newest.
     while let Some((_, path)) = older.last() {
         match read_backup(path) {
             Ok(newest) => {
+                // Refuse metadata that does not continue the newest backup. A lost log must not replace the good
+                // backups.
                 backup.check_continues(&newest, &path.display().to_string())?;
                 if newest.records.end == backup.records.end {
-                    same = older.pop().map(|(_, path)| path);
+                    identical = older.pop().map(|(_, path)| path);
                 }
                 break;
             }
@@ -83,17 +85,19 @@ pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> 
         }
         older.pop();
     }
-    let is_written = same.is_none();
-    let path = same.unwrap_or_else(|| dir.join(backup.file_name()));
+    let is_written = identical.is_none();
+    let path = identical.unwrap_or_else(|| dir.join(backup.file_name()));
     if is_written {
-        files::replace(&path, &backup.encode(), files::PRIVATE).and_then(|()| folder.sync_all()).map_err(unwritable)?;
+        files::replace_atomically(&path, &backup.encode(), files::PRIVATE_MODE)
+            .and_then(|()| folder.sync_all())
+            .map_err(unwritable)?;
         read_backup(&path)?;
     }
     if let Some(state_dir) = writable_state_dir(context) {
         // The backup is complete without this, and the timer's directory is searched anyway.
         let _ = remember_backup_dir(&state_dir, real_path(dir));
     }
-    let deleted = expired(older, &backup, keep);
+    let deleted = expired_backups(older, &backup, keep);
     deleted.iter().try_for_each(|path| files::remove_file(path)).map_err(unwritable)?;
 
     let lag = context.now.0.saturating_sub(backup.as_of().0);
@@ -105,7 +109,7 @@ pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> 
 }
 
 /// Returns the files that the rotation deletes, of those that are `older` than `newest`. Both lists start with the oldest.
-fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsize) -> Vec<PathBuf> {
+fn expired_backups(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsize) -> Vec<PathBuf> {
     let kept = older.split_off(older.len().saturating_sub(keep.get() - 1));
     let mut expired = Vec::new();
     if older.is_empty() {
@@ -131,8 +135,9 @@ fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsiz
     expired
 }
 
-/// Reads the metadata from the quorum if the node is running, and else from the node's files.
-fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec<String>), OpError> {
+/// Reads the metadata from the quorum if the node is running, and else from the node's files. If the quorum could not
+/// be used, it also returns why.
+fn read_current_metadata(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec<String>), OpError> {
     let is_stopped = host.broker_state.is_down();
     let damaged = || {
         OpError::refused("the metadata log is missing, damaged or being repaired, so no backup was written")
@@ -147,32 +152,34 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
     let origin = |source| BackupOrigin {
         cluster_id: cluster_id.clone(),
         created: context.now,
-        host: context.host.clone(),
+        host: context.host_name.clone(),
         node_id: node.id(),
         source,
     };
     let (source, mut errors) = if is_stopped {
         (BackupSource::StoppedNode, Vec::new())
     } else {
-        match fetch_committed(context, host, node)?.map(|files| Backup::new(origin(BackupSource::Quorum), files)) {
+        match fetch_committed_log(context, host, node)?.map(|files| Backup::new(origin(BackupSource::Quorum), files)) {
             Ok(Some(backup)) => return Ok((backup, Vec::new())),
             Ok(None) => (BackupSource::RunningNode, vec!["the leader's log is damaged".to_owned()]),
             Err(errors) => (BackupSource::RunningNode, errors),
         }
     };
-    let (Some(home), Some(log)) = (node.home(), node.inspection()) else {
+    let (Some(home), Some(log)) = (node.metadata_home(), node.inspection()) else {
         return Err(damaged());
     };
     let dir = home.path.join(METADATA_LOG_DIR);
-    if dir.join(GUARD_FILE).exists() || is_stopped && (log.file_beyond_end.is_some() || node.diagnosis.lacks_end) {
+    // A stopped node lacks records if other files show a once longer log. The guard file marks an unfinished repair.
+    let lacks_records = is_stopped && (log.file_beyond_end.is_some() || node.diagnosis.lacks_end);
+    if dir.join(GUARD_FILE).exists() || lacks_records {
         return Err(damaged());
     }
-    let files = read_current_files(&RealStorage, &dir, log).map_err(|error| unreadable(&error))?;
+    let files = read_needed_files(&RealStorage, &dir, log).map_err(|error| unreadable_file_error(&error))?;
     let mut backup = Backup::new(origin(source), files).ok_or_else(damaged)?;
     // The only voter commits whatever it writes.
     if !is_stopped && node.diagnosis.role != QuorumRole::OnlyVoter {
         match high_watermark(context, host) {
-            Ok(end) => backup = backup.committed(end).ok_or_else(damaged)?,
+            Ok(end) => backup = backup.only_committed(end).ok_or_else(damaged)?,
             Err(error) => errors.push(format!(
                 "the high watermark is unknown, so the last records may be uncommitted: {}",
                 error.in_one_line()
@@ -198,8 +205,7 @@ fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd, PathBuf)>
     let mut found = Vec::new();
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
-        let end = entry.file_name().to_str().and_then(|name| Backup::end_in_name(cluster_id, name));
-        if let Some(end) = end
+        if let Some(end) = entry.file_name().to_str().and_then(|name| Backup::end_in_name(cluster_id, name))
             && entry.path().is_file()
         {
             found.push((end, entry.path()));
@@ -209,7 +215,6 @@ fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd, PathBuf)>
     Ok(found)
 }
 
-/// Reads a backup, and checks its checksum and its records.
 pub(crate) fn read_backup(path: &Path) -> Result<Backup, OpError> {
     let name = path.display();
     if path.is_dir() {
@@ -227,15 +232,18 @@ pub(crate) fn read_backup(path: &Path) -> Result<Backup, OpError> {
     })
 }
 
-/// Returns the backup whose restore loses less than `advice`, if this host has one.
-/// It fails if the log needs a rebuild, and this user may not list the backups.
+/// Returns the backup whose restore loses less than the repair `advice`, if this host has one. If this user may not
+/// list the backups, that is an error before a rebuild, but not before a merge, which keeps the readable records.
 pub(crate) fn better_backup(
     context: &Context,
     node: &LocalNode,
     advice: RecommendedRepair,
 ) -> Result<Option<PathBuf>, OpError> {
+    // krescue writes no records if it does not know the node's Kafka release or one of its records.
+    if node.check_understood().is_err() {
+        return Ok(None);
+    }
     let found = match advice {
-        _ if node.check_understood().is_err() => None,
         RecommendedRepair::Rebuild => newest_backup(context, node)?,
         RecommendedRepair::Merge => newest_backup(context, node).unwrap_or_default(),
         _ => None,
@@ -243,17 +251,17 @@ pub(crate) fn better_backup(
     Ok(found.and_then(|(path, backup)| backup.improves_on(node, advice).then_some(path)))
 }
 
-/// Reports an only voter that has already started without its metadata log, so that its partitions are stray.
+/// Reports a sole voter that has started without its metadata log, so that Kafka renamed its partitions to `-stray`.
 ///
-/// A healthy node can have strays of deleted topics. The loss is proved only by a backup that the log has forgotten, or
-/// by a log that has its whole history and never created the topics.
-pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Problem> {
+/// A healthy node can have strays of deleted topics. The loss is proved only if the log knows none of the topics of a
+/// backup, or if the log is complete from offset 0 and never created the stray topics.
+pub(crate) fn forgotten_topics_problem(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let roles = host.candidate.broker.properties.get("process.roles")?;
     let mut logs = facts.dirs.iter().flat_map(|dir| &dir.partitions);
-    if !roles.contains("controller") || !logs.any(|log| matches!(log.parsed, DirName::Stray(_))) {
+    if !roles.contains("controller") || !logs.any(|log| matches!(log.parsed_name, DirName::Stray(_))) {
         return None;
     }
-    let node = read_node(host).ok().filter(|node| advise(node) == RecommendedRepair::Rebuild)?;
+    let node = read_local_node(host).ok().filter(|node| advise(node) == RecommendedRepair::Rebuild)?;
     let backup = newest_backup(context, &node).ok().flatten();
     let older = node.topics_before_log();
     let (severity, text) = match backup.filter(|(_, backup)| backup.is_forgotten_by(&node.records)) {
@@ -305,16 +313,14 @@ fn newest_backup(context: &Context, node: &LocalNode) -> Result<Option<(PathBuf,
     for dir in used.chain([PathBuf::from(TIMER_DIR)]) {
         match backups_in(&dir, &node.cluster_id()) {
             Ok(found) => files.extend(found),
-            Err(error) if error.kind() == ErrorKind::PermissionDenied && dir.exists() => {
-                denied = Some(dir);
-            }
+            Err(error) if error.kind() == ErrorKind::PermissionDenied && dir.exists() => denied = Some(dir),
             Err(_) => {}
         }
     }
     files.sort();
     files.dedup();
     let newest = files.into_iter().rev().find_map(|(_, path)| {
-        let backup = read_backup(&path).ok().filter(|backup| backup.fits(node))?;
+        let backup = read_backup(&path).ok().filter(|backup| backup.is_usable_on(node))?;
         Some((path, backup))
     });
     if newest.is_none()
@@ -333,7 +339,7 @@ fn newest_backup(context: &Context, node: &LocalNode) -> Result<Option<(PathBuf,
 
 /// Returns `host` with the topic settings of the controllers or of a backup, if the metadata log has lost them.
 pub(crate) fn with_substitute_settings(host: &Host) -> Option<Host> {
-    host.with_substitute(|| substitute_settings(host.context(), host))
+    host.with_substitute_topics(|| substitute_settings(host.context(), host))
 }
 
 /// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are
@@ -345,37 +351,35 @@ fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> 
     }
     let on_disk = partition_dirs(host);
     let knows_all = |image: &MetadataImage| on_disk.iter().all(|(topic, _)| image.topic(topic).is_some());
-    let log = own.inspected.as_ref().and_then(|log| log.result.as_ref().ok());
+    let log = own.log_inspection.as_ref().and_then(|log| log.result.as_ref().ok());
     let is_intact = own.damage.is_none() && log.is_some_and(|log| log.is_complete());
     if is_intact && own.image.as_deref().is_some_and(knows_all) {
         return None;
     }
     // Controllers that have lost their log too start an empty cluster, in which producers may create the same names again.
     let is_better = |image: &MetadataImage| {
-        let same_ids =
-            on_disk.iter().filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(host.disk(), dir)?));
-        same_ids.min() == Some(true)
-            && own.image.as_ref().is_none_or(|own_image| own_image.next_offset <= image.next_offset)
+        let same_ids = on_disk
+            .iter()
+            .filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == read_topic_id(host.disk(), dir)?));
+        let all_ids_match = same_ids.min() == Some(true);
+        all_ids_match && own.image.as_ref().is_none_or(|own_image| own_image.next_offset <= image.next_offset)
     };
     let current = has_other_controllers(host).then(|| committed_image(context, host));
     if let Some(image) = current.flatten().filter(is_better) {
-        return Some(own.replaced_by(image, "the controllers".to_owned(), None));
+        return Some(own.with_substitute_image(image, "the controllers".to_owned(), None));
     }
-    let node = read_node(host).ok()?;
+    let node = read_local_node(host).ok()?;
     let (path, backup) = newest_backup(context, &node).ok()??;
     let image = Some(backup.records.image).filter(is_better)?;
-    // A retention may have been raised after the backup, so it cannot prove that a segment has expired.
+    // Mark the settings as incomplete. A retention may have been raised since, so they cannot prove an expiry.
     let damage = Some(MetadataDamage::PartLost);
-    Some(own.replaced_by(image, format!("the backup {}", path.display()), damage))
+    Some(own.with_substitute_image(image, format!("the backup {}", path.display()), damage))
 }
 
-/// Returns the topic and the path of each partition.
 fn partition_dirs(host: &Host) -> Vec<(String, PathBuf)> {
     let mut found = Vec::new();
     for log_dir in &host.log_dirs {
-        let Ok(listing) = LogDirListing::read(host.disk(), log_dir) else {
-            continue;
-        };
+        let Ok(listing) = LogDirListing::read(host.disk(), log_dir) else { continue };
         for dir in listing.sub_dirs().filter(|dir| !dir.parsed.is_cluster_metadata()) {
             if let DirName::Normal(partition) = dir.parsed {
                 found.push((partition.topic, log_dir.join(dir.name)));

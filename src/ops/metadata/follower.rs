@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::disk::RealStorage;
 use crate::engine::follow_metadata_dir;
 use crate::format::metadata_record::Voter;
-use crate::metadata::{FollowedDir, MetadataImage};
+use crate::metadata::{IncrementalFold, MetadataImage};
 
 /// The name and the size of a segment or a snapshot.
 pub(crate) type MetadataFile = (String, u64);
@@ -13,37 +13,37 @@ pub(crate) type MetadataFile = (String, u64);
 #[derive(Debug)]
 pub(crate) struct MetadataFollower {
     dir: PathBuf,
-    /// The files at the last read.
-    seen: Vec<MetadataFile>,
-    followed: FollowedDir,
+    last_files: Vec<MetadataFile>,
+    followed: IncrementalFold,
 }
 
 impl MetadataFollower {
     /// `dir` is a `__cluster_metadata-0`. Nothing is read before the first [`Self::advance`].
     pub(crate) fn new(dir: PathBuf) -> Self {
-        Self { dir, seen: Vec::new(), followed: FollowedDir::default() }
+        Self { dir, last_files: Vec::new(), followed: IncrementalFold::default() }
     }
 
     /// Like [`Self::new`], for a caller that has the present content. The log is read only once it changes.
     pub(crate) fn from_now(dir: PathBuf) -> Self {
-        Self { seen: metadata_files(&dir), ..Self::new(dir) }
+        Self { last_files: metadata_files(&dir), ..Self::new(dir) }
     }
 
     /// Reads what was appended. Returns whether the log has changed.
     pub(crate) fn advance(&mut self) -> bool {
         let files = metadata_files(&self.dir);
-        if files == self.seen {
+        if files == self.last_files {
             return false;
         }
+        // Kafka has truncated the log if a file has shrunk, so the log is read again from the start.
         let has_shrunk = |(name, size): &MetadataFile| files.iter().any(|(other, now)| other == name && now < size);
-        if self.seen.iter().any(has_shrunk) {
-            self.followed = FollowedDir::default();
+        if self.last_files.iter().any(has_shrunk) {
+            self.followed = IncrementalFold::default();
         }
         // If Kafka deleted a file during the read, the next call tries again.
         if follow_metadata_dir(&RealStorage, &self.dir, &mut self.followed).is_err() {
             return false;
         }
-        self.seen = files;
+        self.last_files = files;
         true
     }
 

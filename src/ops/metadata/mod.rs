@@ -9,13 +9,13 @@ mod plans;
 use super::{ErrorCode, OpError};
 use crate::plan::metadata::{MetadataRefusal, RefusalKind};
 
-pub(crate) use crate::host::metadata::{committed_image, read_node};
+pub(crate) use crate::host::metadata::{committed_image, read_local_node};
 pub(crate) use backup::{
-    better_backup, forgotten_text, forgotten_topics, read_backup, save_backup, with_substitute_settings,
+    better_backup, forgotten_text, forgotten_topics_problem, read_backup, save_backup, with_substitute_settings,
 };
-pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair};
+pub(crate) use node::{export_facts, inspect_for_plan, inspect_node, ways_to_end_repair};
 pub(crate) use other_nodes::stopped_brokers;
-pub(crate) use plans::{MetadataRequest, check_still_safe, recommended_request};
+pub(crate) use plans::{MetadataPlanner, check_still_safe, recommended_request};
 
 impl From<MetadataRefusal> for OpError {
     fn from(refusal: MetadataRefusal) -> Self {

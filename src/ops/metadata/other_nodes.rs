@@ -12,10 +12,10 @@ use super::backup::with_backup_hint;
 use crate::client::{Address, Client, Quorum, network};
 use crate::host::Host;
 use crate::host::connection::controller_client;
-use crate::host::metadata::{other_controllers, parsed};
+use crate::host::metadata::{other_controllers, valid_addresses};
 use crate::metadata::inspection::LogEnd;
-use crate::metadata::{FoldFinding, MetadataImage, fold_in_memory};
-use crate::ops::cluster::connection::{live_client, runtime};
+use crate::metadata::{FoldAnomaly, MetadataImage, fold_in_memory};
+use crate::ops::cluster::connection::{live_client, new_runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{KnownPartitions, LeaderMetadata, LocalNode, LogFiles, check_leader};
 use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder};
@@ -26,14 +26,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-struct Leader {
+struct QuorumLeader {
     quorum: Quorum,
     /// The voters, apart from this node, that did not fetch while they were watched.
     silent_voters: Vec<i32>,
     metadata: LeaderMetadata,
 }
 
-impl Leader {
+impl QuorumLeader {
     fn new(quorum: Quorum, silent_voters: Vec<i32>, known: KnownPartitions, files: Option<LogFiles>) -> Self {
         let elected = (quorum.leader, LeaderEpoch(quorum.epoch));
         Self { quorum, silent_voters, metadata: LeaderMetadata { known, elected, files } }
@@ -45,44 +45,45 @@ pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -
     // The dashboard calls this from within its own runtime.
     let asked = std::thread::scope(|scope| {
         let asking =
-            scope.spawn(|| -> Result<_, OpError> { Ok(runtime()?.block_on(find_leader(context, host, node))) });
+            scope.spawn(|| -> Result<_, OpError> { Ok(new_runtime()?.block_on(find_leader(context, host, node))) });
         asking.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
-    let leader = asked?.map_err(|errors| with_backup_hint(no_leader(node, &errors), context, node))?;
+    let leader = asked?.map_err(|errors| with_backup_hint(no_leader_error(node, &errors), context, node))?;
     let is_voter = leader.quorum.voters.iter().any(|voter| voter.id == node.id());
     if leader.quorum.leader == node.id() {
-        return Err(unsafe_change(format!("the quorum still names this node, {}, as its leader", node.id()))
+        return Err(quorum_unsafe(format!("the quorum still names this node, {}, as its leader", node.id()))
             .hint("Check that no other process uses this node id, and try again."));
     }
     if is_voter && let Some(voter) = leader.silent_voters.first() {
-        return Err(unsafe_change(format!("voter {voter} is down, so this voter must keep its log and its vote"))
+        return Err(quorum_unsafe(format!("voter {voter} is down, so this voter must keep its log and its vote"))
             .hint("An emptied voter can help elect a leader that lacks committed records. Start the other voter, and try again."));
     }
+    // `check_leader` refuses a leader that has lost records, because this node's copy may then be the last one.
     let committed = LogEnd { epoch: leader.quorum.epoch, offset: leader.quorum.high_watermark };
     check_leader(node, committed, &leader.metadata.known)?;
     Ok(leader.metadata)
 }
 
 pub(super) fn high_watermark(context: &Context, host: &Host) -> Result<Offset, OpError> {
-    runtime()?.block_on(async {
+    new_runtime()?.block_on(async {
         let client = live_client(context, Ok(host.candidate.clone()))?.client;
         let offset = Some(client.quorum().await?.high_watermark).filter(|offset| offset.0 > 0);
         offset.ok_or_else(|| OpError::failed("the quorum's leader has committed no record yet"))
     })
 }
 
-fn unsafe_change(message: String) -> OpError {
+fn quorum_unsafe(message: String) -> OpError {
     OpError::refused(message).code(ErrorCode::QuorumUnsafe)
 }
 
-fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
+fn no_leader_error(node: &LocalNode, errors: &[String]) -> OpError {
     let mut error = if node.voters().contains(&node.id()) {
-        unsafe_change("the other voters are not all up with a leader, so this voter must keep its log and its vote".to_owned())
+        quorum_unsafe("the other voters are not all up with a leader, so this voter must keep its log and its vote".to_owned())
             .hint("An emptied voter can help elect a leader that lacks committed records. Start all other voters, and try again.")
             .hint(format!("If that is impossible, stop all nodes and take the newest copy: {}", CommandLine::metadata_repair().from(Placeholder::Dir)))
             .hint(format!("If a majority of the voters is lost for good: {}", CommandLine::metadata_quorum().facts(Placeholder::Files)))
     } else {
-        unsafe_change(
+        quorum_unsafe(
             "no quorum leader was found, so this node's copy of the metadata log may be the last one".to_owned(),
         )
         .hint("Start the controllers, and try again.")
@@ -93,9 +94,9 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
 }
 
 /// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
-async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, Vec<String>> {
+async fn find_leader(context: &Context, host: &Host, node: &LocalNode) -> Result<QuorumLeader, Vec<String>> {
     let mut errors = Vec::new();
-    for address in parsed(other_controllers(node)) {
+    for address in valid_addresses(other_controllers(node)) {
         match ask_controller(context, host, node, &address).await {
             Ok(leader) => return Ok(leader),
             Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
@@ -115,20 +116,21 @@ async fn ask_controller(
     host: &Host,
     node: &LocalNode,
     address: &Address,
-) -> Result<Leader, OpError> {
+) -> Result<QuorumLeader, OpError> {
     let client = controller_client(context, &host.candidate, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
-    let files = client.metadata_log(address, &node.cluster_id(), &quorum).await?;
+    let files = client.fetch_metadata_log(address, &node.cluster_id(), &quorum).await?;
+    // To *fold* the log is to replay its records into a metadata image, here up to the high watermark.
     let folded = fold_in_memory(&files, Some(quorum.high_watermark));
     // The files are copied as they are, so their records need not be known.
-    let is_unknown = |finding: &FoldFinding| matches!(finding, FoldFinding::UnknownRecord { .. });
-    let folded = folded.filter(|folded| folded.given_up.is_empty() && folded.findings.iter().all(is_unknown));
+    let is_unknown = |finding: &FoldAnomaly| matches!(finding, FoldAnomaly::UnknownRecord { .. });
+    let folded = folded.filter(|folded| folded.damaged_files.is_empty() && folded.anomalies.iter().all(is_unknown));
     let folded = folded.ok_or_else(|| OpError::failed("the leader's own metadata log is damaged"))?;
     let known = KnownPartitions::of(&folded.image, folded.deleted_topics.into_keys().collect());
-    Ok(Leader::new(quorum, silent_voters, known, Some(files)))
+    Ok(QuorumLeader::new(quorum, silent_voters, known, Some(files)))
 }
 
-async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<Leader, OpError> {
+async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<QuorumLeader, OpError> {
     let client = live_client(context, Ok(host.candidate.clone()))?.client;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let metadata = client.metadata(None).await?;
@@ -149,7 +151,7 @@ async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<
             known.replicas.insert((*id, partition.partition), state.replicas);
         }
     }
-    Ok(Leader::new(quorum, silent_voters, known, None))
+    Ok(QuorumLeader::new(quorum, silent_voters, known, None))
 }
 
 /// Returns the quorum and its silent voters.
@@ -168,7 +170,9 @@ async fn watch_voters(client: &Client, node: &LocalNode) -> Result<(Quorum, Vec<
         for voter in &quorum.voters {
             let times = fetches.entry(voter.id).or_default();
             times.insert(voter.last_fetch);
-            if times.len() < 3 && ![node.id(), quorum.leader].contains(&voter.id) {
+            // The first time is that of a fetch from before the watch.
+            let has_fetched_twice = times.len() >= 3;
+            if !has_fetched_twice && ![node.id(), quorum.leader].contains(&voter.id) {
                 silent.push(voter.id);
             }
         }
@@ -186,32 +190,33 @@ enum ConnectResult {
     Silent(String),
 }
 
-pub(super) struct Controllers {
+/// What connection attempts show about the other controllers.
+pub(super) struct OtherControllers {
     /// The address of one that is running.
     pub(super) running: Option<String>,
     /// Each one that did not answer, with the cause.
     silent: Vec<String>,
 }
 
-impl Controllers {
-    pub(super) fn ask(node: &LocalNode) -> Self {
+impl OtherControllers {
+    pub(super) fn probe(node: &LocalNode) -> Self {
         let addresses = other_controllers(node);
         let answers = try_connect_all(&addresses);
-        let mut this = Self { running: None, silent: Vec::new() };
+        let mut controllers = Self { running: None, silent: Vec::new() };
         for (address, answer) in addresses.into_iter().zip(answers) {
             match answer {
-                ConnectResult::Running => this.running = this.running.or(Some(address)),
-                ConnectResult::Silent(cause) => this.silent.push(format!("{address} ({cause})")),
+                ConnectResult::Running => controllers.running = controllers.running.or(Some(address)),
+                ConnectResult::Silent(cause) => controllers.silent.push(format!("{address} ({cause})")),
                 ConnectResult::Stopped => {}
             }
         }
-        this
+        controllers
     }
 
     /// Refuses unless all are stopped. Returns the silent ones if the operator says that they are.
     pub(super) fn require_stopped(self, assume_stopped: bool) -> Result<Vec<String>, OpError> {
         if let Some(address) = self.running {
-            return Err(unsafe_change(format!(
+            return Err(quorum_unsafe(format!(
                 "the controller at {address} is running, so a new log would compete with its log"
             ))
             .hint(format!("If the quorum has a leader, fetch its log instead: {}", CommandLine::metadata_repair()))
@@ -220,7 +225,8 @@ impl Controllers {
         if self.silent.is_empty() || assume_stopped {
             return Ok(self.silent);
         }
-        Err(unsafe_change(format!("these controllers did not answer, so they may be running: {}", self.silent.join(", ")))
+        let silent = self.silent.join(", ");
+        Err(quorum_unsafe(format!("these controllers did not answer, so they may be running: {silent}"))
             .hint("A firewall or a network policy can hide a healthy quorum, and this repair could then replace its metadata.")
             .hint("Check on each of their hosts that Kafka is stopped. Then make the plan again with --assume-stopped."))
     }

@@ -5,6 +5,7 @@
 //!
 //! The operator supplies the other inputs: a copy of the log, topic settings, and the *facts* of other nodes, which are
 //! the output of `metadata export` on each.
+//! A node is refused if krescue does not know its Kafka release or one of its records (`check_understood`).
 
 use std::path::{Path, PathBuf};
 
@@ -12,15 +13,15 @@ use serde::Deserialize;
 
 use super::backup::{better_backup, read_backup, restore_command, with_backup_hint};
 use super::node::{read_facts, read_stopped_node};
-use super::other_nodes::{Controllers, require_leader};
+use super::other_nodes::{OtherControllers, require_leader};
 use crate::disk::{LockState, RealStorage, lock_state};
-use crate::engine::{DraftPlan, inspect_metadata_dir, read_current_files, read_valid_records};
+use crate::engine::{DraftPlan, inspect_metadata_dir, read_needed_files, read_valid_records};
 use crate::format::file_name::QUORUM_STATE;
 use crate::format::text::host_output;
 use crate::host::Host;
 use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
-use crate::host::metadata::{read_node, unreadable};
+use crate::host::metadata::{read_local_node, unreadable_file_error};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{ConfigKey, ConfigLevels, LogConfig};
 use crate::ops::offline::repeated_options;
@@ -42,62 +43,59 @@ pub(super) const NO_BACKUP: &str = "none";
 /// The characters of a line of a facts file that a message repeats.
 const QUOTED_CHARS: usize = 120;
 
-/// A node that is read for one plan.
-pub(crate) struct MetadataRequest<'a> {
+pub(crate) struct MetadataPlanner<'a> {
     context: &'a Context,
     host: &'a Host,
     sources: &'a MetadataInputs,
     node: LocalNode,
-    /// The backup that the plan restores.
     backup: Option<PathBuf>,
     quarantine: PathBuf,
     /// What the plan says about the input.
     notes: Vec<Finding>,
-    /// The controllers that only the operator's word shows to be stopped.
-    silent: Vec<String>,
+    /// The controllers that did not answer, and that the operator says are stopped.
+    assumed_stopped: Vec<String>,
 }
 
-impl<'a> MetadataRequest<'a> {
+impl<'a> MetadataPlanner<'a> {
     /// Reads the node, and refuses if no repair is possible.
     pub(crate) fn open(context: &'a Context, host: &'a Host, sources: &'a MetadataInputs) -> Result<Self, OpError> {
         let node = read_stopped_node(host)?;
         let dirs: Vec<PathBuf> = node.startup.dirs.iter().map(|dir| dir.path.clone()).collect();
-        let quarantine = context.quarantine(&dirs)?.ok_or_else(|| {
+        let quarantine = context.quarantine_dir(&dirs)?.ok_or_else(|| {
             OpError::refused("a repair of the metadata log always keeps the old directory, but there is no quarantine")
                 .hint("Name a directory outside the log dirs with --quarantine DIR.")
         })?;
         let backup = sources.backup.clone().filter(|path| path != Path::new(NO_BACKUP));
-        Ok(Self { context, host, sources, node, backup, quarantine, notes: Vec::new(), silent: Vec::new() })
+        Ok(Self { context, host, sources, node, backup, quarantine, notes: Vec::new(), assumed_stopped: Vec::new() })
     }
 
     /// Plans the repair that fits the node's role. `refetch` empties the log even if it is undamaged.
     pub(crate) fn repair(mut self, refetch: bool) -> Result<DraftPlan, OpError> {
         let draft = if let Some(path) = &self.sources.from {
             let copy = read_copy(path, &self.node)?;
-            let own = self.node.facts(&self.context.host);
+            let own = self.node.facts(&self.context.host_name);
             let others = read_other_facts(&own, &self.sources.facts, &mut self.notes)?;
             plan_copy(&self.node, &own, &others, copy, self.sources.allow_missing)?
         } else {
-            match advise(&self.node) {
-                _ if refetch && self.node.diagnosis.role == QuorumRole::OnlyVoter => {
-                    return Err(OpError::refused(
-                        "this node is the only voter, so it has no leader to fetch the log from",
-                    )
-                    .hint(self.command("See what it needs:", CommandLine::metadata_check())));
-                }
-                advice if refetch || advice == RecommendedRepair::Refetch => {
+            if refetch && self.node.diagnosis.role == QuorumRole::OnlyVoter {
+                return Err(OpError::refused("this node is the only voter, so it has no leader to fetch the log from")
+                    .hint(self.hint("See what it needs:", CommandLine::metadata_check())));
+            }
+            let repair = if refetch { RecommendedRepair::Refetch } else { advise(&self.node) };
+            match repair {
+                RecommendedRepair::Refetch => {
                     let leader = require_leader(self.context, self.host, &self.node)?;
                     return self.finish(plan_refetch(&self.node, leader, refetch)?);
                 }
-                RecommendedRepair::None
-                | RecommendedRepair::RemoveFiles
-                | RecommendedRepair::RestoreStrays
-                | RecommendedRepair::Refetch => {
-                    let own = self.node.facts(&self.context.host);
+                RecommendedRepair::None | RecommendedRepair::RemoveFiles | RecommendedRepair::RestoreStrays => {
+                    let own = self.node.facts(&self.context.host_name);
+                    // Refuse to keep the only voter's log if it lacks partitions that the other nodes have.
                     check_knows_others(&self.node, &read_other_facts(&own, &self.sources.facts, &mut self.notes)?)?;
                     plan_in_place(&self.node)?
                 }
                 RecommendedRepair::Merge => self.merge(MetadataMethod::Merge)?,
+                // Unless the log or its newest snapshot is lost (`Replace`), the other nodes' facts can stand in for a
+                // copy.
                 RecommendedRepair::Copy
                     if self.node.diagnosis.remedy != LogRemedy::Replace && !self.sources.facts.is_empty() =>
                 {
@@ -105,29 +103,11 @@ impl<'a> MetadataRequest<'a> {
                 }
                 RecommendedRepair::Copy => {
                     self.node.check_understood()?;
-                    let error = OpError::refused("the only voter has lost records, and a broker may still have them")
-                        .hint("Stop all brokers. Copy __cluster_metadata-0 and the meta.properties beside it from the one with the longest log into a folder DIR.")
-                        .hint(self.command("Then run:", CommandLine::metadata_repair().from(Placeholder::Dir)))
-                        .hint(self.command("If no broker has an intact log, export their facts and run:", CommandLine::metadata_rebuild().facts(Placeholder::Files)));
-                    return Err(with_backup_hint(error, self.context, &self.node));
+                    return Err(self.needs_copy_error());
                 }
                 RecommendedRepair::Rebuild => {
                     self.node.check_understood()?;
-                    return Err(OpError::refused(
-                        "the metadata log does not know all partitions on this host, and its files cannot restore them",
-                    )
-                    .hint(self.command(
-                        "With the file of a backup:",
-                        CommandLine::metadata_rebuild().backup(Placeholder::File),
-                    ))
-                    .hint(self.command(
-                        "With a current copy of the log's directory:",
-                        CommandLine::metadata_repair().from(Placeholder::Dir),
-                    ))
-                    .hint(self.command(
-                        "Otherwise, unless their topics were deleted on purpose:",
-                        CommandLine::metadata_rebuild(),
-                    )));
+                    return Err(self.needs_rebuild_error());
                 }
             }
         };
@@ -135,9 +115,28 @@ impl<'a> MetadataRequest<'a> {
         self.finish(draft)
     }
 
+    fn needs_copy_error(&self) -> OpError {
+        let rebuild = CommandLine::metadata_rebuild().facts(Placeholder::Files);
+        let error = OpError::refused("the only voter has lost records, and a broker may still have them")
+            .hint("Stop all brokers. Copy __cluster_metadata-0 and the meta.properties beside it from the one with the longest log into a folder DIR.")
+            .hint(self.hint("Then run:", CommandLine::metadata_repair().from(Placeholder::Dir)))
+            .hint(self.hint("If no broker has an intact log, export their facts and run:", rebuild));
+        with_backup_hint(error, self.context, &self.node)
+    }
+
+    fn needs_rebuild_error(&self) -> OpError {
+        let from_copy = CommandLine::metadata_repair().from(Placeholder::Dir);
+        let text = "the metadata log does not know all partitions on this host, and its files cannot restore them";
+        OpError::refused(text)
+            .hint(self.hint("With the file of a backup:", CommandLine::metadata_rebuild().backup(Placeholder::File)))
+            .hint(self.hint("With a current copy of the log's directory:", from_copy))
+            .hint(self.hint("Otherwise, unless their topics were deleted on purpose:", CommandLine::metadata_rebuild()))
+    }
+
     /// Plans a new log from the partition dirs. Unless the operator names a source, it uses this host's newest backup.
     pub(crate) fn rebuild(mut self) -> Result<DraftPlan, OpError> {
-        self.check_quorum(MetadataMethod::Rebuild, true)?;
+        let forgets_vote = true;
+        self.check_quorum(MetadataMethod::Rebuild, forgets_vote)?;
         if self.sources.backup.is_none() && self.sources.from.is_none() {
             self.backup = better_backup(self.context, &self.node, RecommendedRepair::Rebuild)?;
             if let Some(path) = &self.backup {
@@ -147,7 +146,7 @@ impl<'a> MetadataRequest<'a> {
             }
         }
         let draft = self.merge(MetadataMethod::Rebuild).map_err(|error| match &self.backup {
-            // The advisor shows only this refusal as its next step, so the hint must name the backup again.
+            // This refusal may be all that the operator sees as the next step, so its hint names the backup again.
             Some(path) if error.code == ErrorCode::MetadataIncomplete => {
                 error.hint(format!("Then continue with: {}", restore_command(self.context, path)))
             }
@@ -163,12 +162,12 @@ impl<'a> MetadataRequest<'a> {
     ) -> Result<DraftPlan, OpError> {
         let mut silent = Vec::new();
         let assume_stopped = self.sources.assume_stopped;
-        let draft = self.with_inputs(|node, inputs| {
+        let draft = self.plan_with_inputs(|node, inputs| {
             show(&newest_first(inputs.others.iter().chain([inputs.own])))?;
-            silent = Controllers::ask(node).require_stopped(assume_stopped)?;
+            silent = OtherControllers::probe(node).require_stopped(assume_stopped)?;
             Ok(plan_single_voter(node, inputs)?)
         })?;
-        self.silent = silent;
+        self.assumed_stopped = silent;
         self.finish(draft)
     }
 
@@ -180,10 +179,11 @@ impl<'a> MetadataRequest<'a> {
             let next = format!("Restore it instead: {}", restore_command(self.context, &path));
             self.notes.push(Finding::new(FindingCode::ManualStep, Severity::Warning, text).next(next));
         }
-        self.with_inputs(|node, inputs| Ok(plan_merge(node, inputs, method)?))
+        self.plan_with_inputs(|node, inputs| Ok(plan_merge(node, inputs, method)?))
     }
 
-    fn with_inputs(
+    /// Reads the operator's inputs and the facts of this node, and calls `plan` with them.
+    fn plan_with_inputs(
         &mut self,
         plan: impl for<'n> FnOnce(&'n LocalNode, &MergeInputs<'n>) -> Result<MetadataDraft, OpError>,
     ) -> Result<MetadataDraft, OpError> {
@@ -198,7 +198,7 @@ impl<'a> MetadataRequest<'a> {
             others: &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
             own: &own,
             copy: copy.as_ref(),
-            topic_configs: &self.host.topics().named,
+            topic_configs: &self.host.topics().file_overrides,
             allow_missing: self.sources.allow_missing,
             trust_settings: self.sources.trust_settings,
             features: &self.sources.features,
@@ -208,17 +208,18 @@ impl<'a> MetadataRequest<'a> {
 
     fn check_quorum(&mut self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
         let assume_stopped = self.sources.assume_stopped;
-        self.silent = check_quorum(self.context, self.host, &self.node, (method, forgets_vote), assume_stopped)?;
+        self.assumed_stopped =
+            check_quorum(self.context, self.host, &self.node, (method, forgets_vote), assume_stopped)?;
         Ok(())
     }
 
-    fn command(&self, text: &str, command: impl Into<CommandLine>) -> String {
+    fn hint(&self, text: &str, command: impl Into<CommandLine>) -> String {
         format!("{text} {}", command.into().with(&repeated_options(self.context)))
     }
 
     fn finish(&self, mut draft: MetadataDraft) -> Result<DraftPlan, OpError> {
         draft.note(self.notes.iter().cloned());
-        draft.assume_stopped(&self.silent);
+        draft.assume_stopped(&self.assumed_stopped);
         let inputs = FixInputs {
             version_source: self.host.version.source.clone(),
             is_version_guessed: self.host.version.is_guess(),
@@ -243,10 +244,11 @@ pub(crate) fn recommended_request(context: &Context, host: &Host) -> Result<Requ
 
 /// Asks the quorum again just before `plan` is applied, because a voter may have stopped since it was made.
 pub(crate) fn check_still_safe(context: &Context, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    // Only a repair of the metadata log is checked, and not its undo.
     let (PlanKind::Metadata(method), None) = (plan.act, &plan.undoes) else {
         return Ok(());
     };
-    let node = read_node(host)?;
+    let node = read_local_node(host)?;
     if node.log.quorum.is_none() {
         return Err(OpError::refused("the node's role is unknown, so the quorum cannot be checked")
             .hint("Name the node's server.properties with --config."));
@@ -254,11 +256,14 @@ pub(crate) fn check_still_safe(context: &Context, host: &Host, plan: &RecoveryPl
     let mut steps = plan.partitions().flat_map(|log| &log.steps);
     let forgets_vote = method == MetadataMethod::Copy || steps.any(|step| step.file == QUORUM_STATE);
     let mut findings = plan.partitions().flat_map(|log| &log.findings);
+    // This finding records that the plan was made with `--assume-stopped`.
     let assume_stopped = findings.any(|finding| finding.code == FindingCode::ControllerAway);
     check_quorum(context, host, &node, (method, forgets_vote), assume_stopped).map(drop)
 }
 
 /// Refuses a change that the state of the other controllers makes unsafe. Returns those that are assumed to be stopped.
+/// A log that is made here would compete with that of a running controller, and a refetch needs a leader.
+/// `forgets_vote` says that the change drops `quorum-state`, without which a voter could vote twice in one election.
 fn check_quorum(
     context: &Context,
     host: &Host,
@@ -273,10 +278,10 @@ fn check_quorum(
         (MetadataMethod::Refetch, _) => with_leader(),
         (MetadataMethod::Rebuild, QuorumRole::OnlyVoter) if !is_guess => Ok(Vec::new()),
         (MetadataMethod::SingleVoter, _) | (MetadataMethod::Rebuild, QuorumRole::Voter | QuorumRole::OnlyVoter) => {
-            Controllers::ask(node).require_stopped(assume_stopped)
+            OtherControllers::probe(node).require_stopped(assume_stopped)
         }
         // The other voters must all be down, or all be up with a leader.
-        (_, QuorumRole::Voter) if forgets_vote => match Controllers::ask(node) {
+        (_, QuorumRole::Voter) if forgets_vote => match OtherControllers::probe(node) {
             others if others.running.is_some() => with_leader(),
             others => others.require_stopped(assume_stopped),
         },
@@ -367,7 +372,7 @@ fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpError> {
             .code(ErrorCode::FileUnreadable)
             .hint(format!("Name a folder with {METADATA_LOG_DIR} and meta.properties from another node. For the file of a backup, run {}.", CommandLine::metadata_rebuild().backup(Placeholder::File))));
     }
-    if node.home().is_some_and(|own| real_path(&own.path.join(METADATA_LOG_DIR)) == real_path(&dir)) {
+    if node.metadata_home().is_some_and(|own| real_path(&own.path.join(METADATA_LOG_DIR)) == real_path(&dir)) {
         return Err(OpError::usage(format!("--from {name} is this node's own metadata log")));
     }
     let Some(cluster_id) = read_meta(&home).and_then(|meta| meta.cluster_id) else {
@@ -393,8 +398,8 @@ fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpError> {
     Ok(LogCopy {
         path: path.to_owned(),
         cluster_id,
-        records: read_valid_records(&RealStorage, &dir).map_err(|error| unreadable(&error))?,
-        files: read_current_files(&RealStorage, &dir, &inspection).map_err(|error| unreadable(&error))?,
+        records: read_valid_records(&RealStorage, &dir).map_err(|error| unreadable_file_error(&error))?,
+        files: read_needed_files(&RealStorage, &dir, &inspection).map_err(|error| unreadable_file_error(&error))?,
         is_complete: inspection.is_complete(),
         backup_time: None,
     })
@@ -416,8 +421,9 @@ fn check_topic_configs(host: &Host) -> Result<(), OpError> {
                 return Err(invalid(given.line, cause));
             }
         }
-        let levels = ConfigLevels { named: host.topics().named.get(topic), ..ConfigLevels::default() };
-        LogConfig::resolve(topic, &levels).map_err(|error| invalid(entry.line, error.to_string()))?;
+        let levels =
+            ConfigLevels { operator_overrides: host.topics().file_overrides.get(topic), ..ConfigLevels::default() };
+        LogConfig::resolve(topic, &levels).map_err(|error| invalid(entry.first_line, error.to_string()))?;
     }
     Ok(())
 }

@@ -3,19 +3,20 @@
 //! A *flow* is the replication from one source cluster to one target, and a *position* is a group's resume offset in
 //! one partition. The dashboard shows the result as a checklist. The files with the resume offsets have the format of
 //! `kafka-consumer-groups.sh --reset-offsets --from-file`.
+//! A position `can_be_set` if its offset is known and its group has no members on the target.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::Write as _;
 use std::ops::RangeFrom;
 use std::path::{Path, PathBuf};
 
-use super::left_out::{LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding};
+use super::left_out::{NotOnTarget, policy_finding, unknown_groups_finding, unknown_topics_finding};
 use super::sources::{MirrorInspection, read_for_dashboard};
 use super::{ClusterLocation, MirrorSources};
 use crate::disk::files;
 use crate::mirror::{
-    FailoverPosition, Flow, FlowName, FlowStatus, MirrorClusterFacts, PositionNote, checklist, failover_positions,
-    flow_status,
+    FailoverPosition, Flow, FlowName, FlowStatus, MirrorClusterFacts, PositionNote, failover_positions, flow_status,
+    promotion_checklist,
 };
 use crate::ops::admin::commands::command_config_option;
 use crate::ops::{Context, ErrorCode, OpError};
@@ -27,11 +28,10 @@ use crate::terms::shell;
 /// The maximum length of a file name's stem, in bytes. It leaves room for a number and `.csv` within Linux's 255.
 const MAX_STEM: usize = 240;
 
-/// A failover from a flow's source to its target.
 pub(crate) struct Failover<'a> {
     pub(super) context: &'a Context,
     pub(super) sources: &'a MirrorSources,
-    pub(crate) known: &'a MirrorInspection,
+    pub(crate) inspection: &'a MirrorInspection,
     pub(crate) flow: &'a Flow,
     pub(crate) status: FlowStatus,
     pub(crate) positions: Vec<FailoverPosition>,
@@ -43,12 +43,12 @@ impl<'a> Failover<'a> {
     pub(crate) fn inspect(
         context: &'a Context,
         sources: &'a MirrorSources,
-        known: &'a MirrorInspection,
+        mirror: &'a MirrorInspection,
         flow: &FlowName,
         groups: &[String],
     ) -> Result<Self, OpError> {
-        let flow = known.flow(flow)?;
-        let mut positions = failover_positions(&known.facts, flow);
+        let flow = mirror.flow(flow)?;
+        let mut positions = failover_positions(&mirror.facts, flow);
         positions.retain(|position| groups.is_empty() || groups.contains(&position.group));
         let is_absent = |group: &&String| positions.iter().all(|position| position.group != **group);
         if let Some(group) = groups.iter().find(is_absent) {
@@ -61,27 +61,27 @@ impl<'a> Failover<'a> {
             let hint = format!("Check the name, or find out why with: {translate}");
             return Err(OpError::usage(text).code(ErrorCode::MirrorInput).hint(hint));
         }
-        Ok(Self { context, sources, known, flow, status: flow_status(&known.facts, flow), positions })
+        Ok(Self { context, sources, inspection: mirror, flow, status: flow_status(&mirror.facts, flow), positions })
     }
 
     /// Returns the address of the target, if it was given as a running cluster.
     pub(crate) fn target_address(&self) -> Option<&'a str> {
-        let mut places = self.sources.cluster.iter().filter(|place| place.alias == self.flow.name.target);
-        places.find_map(|place| match &place.at {
+        let mut places = self.sources.clusters.iter().filter(|place| place.alias == self.flow.name.target);
+        places.find_map(|place| match &place.location {
             ClusterLocation::Live(address) => Some(address.as_str()),
             ClusterLocation::LogDirs(_) => None,
         })
     }
 
-    /// Returns a `kafka-consumer-groups.sh` command that resets `group` on the target. `how` selects the new offsets.
-    pub(crate) fn reset_command(&self, group: &str, how: &str) -> String {
+    /// Returns a `kafka-consumer-groups.sh` command that resets `group` on the target.
+    pub(crate) fn reset_command(&self, group: &str, offset_options: &str) -> String {
         let key = format!("{}.bootstrap.servers", self.flow.name.target);
-        let configured = self.known.settings.as_ref().and_then(|settings| settings.get(&key));
+        let configured = self.inspection.settings.as_ref().and_then(|settings| settings.get(&key));
         // A value with `${...}` comes from a config provider.
         let configured = configured.filter(|address| !address.is_empty() && !address.contains("${"));
         let address = self.target_address().or(configured).unwrap_or("HOST:PORT");
         format!(
-            "kafka-consumer-groups.sh --bootstrap-server {}{} {} --reset-offsets {how} --execute",
+            "kafka-consumer-groups.sh --bootstrap-server {}{} {} --reset-offsets {offset_options} --execute",
             shell::quote(address.replace(' ', "")),
             command_config_option(self.context),
             shell::quote_option("--group", group)
@@ -107,18 +107,18 @@ impl<'a> Failover<'a> {
     }
 
     pub(super) fn target_facts(&self) -> Option<&MirrorClusterFacts> {
-        self.known.facts.clusters.get(&self.flow.name.target)
+        self.inspection.facts.clusters.get(&self.flow.name.target)
     }
 
     /// Returns the warnings about offsets that are missing or uncertain.
     pub(crate) fn findings(&self) -> Vec<MirrorFinding> {
-        let Self { known, flow, .. } = *self;
-        let mut findings = LeftOut::of_positions(&self.positions).findings(flow);
-        findings.extend(policy_finding(known, flow));
+        let flow = self.flow;
+        let mut findings = NotOnTarget::from_positions(&self.positions).findings(flow);
+        findings.extend(policy_finding(self.inspection, flow));
         findings.extend(unknown_topics_finding(flow, &self.status));
-        findings.extend(unknown_groups_finding(known, flow));
+        findings.extend(unknown_groups_finding(self.inspection, flow));
         for row in &self.positions {
-            if row.position.is_none() && !row.notes.contains(&PositionNote::NotOnTarget) {
+            if row.resume_offset.is_none() && !row.notes.contains(&PositionNote::NotOnTarget) {
                 findings.push(self.no_position_finding(row));
             }
         }
@@ -149,11 +149,11 @@ impl<'a> Failover<'a> {
         let flow = self.flow;
         let is_unsure = |position: &&FailoverPosition| position.notes.contains(&PositionNote::FilterUnknown);
         let count = self.positions.iter().filter(is_unsure).count();
-        let error = flow.groups.error().or_else(|| flow.topics.error());
+        let error = flow.group_filter.pattern_error().or_else(|| flow.topic_filter.pattern_error());
         let cause = error.map_or_else(|| "krescue cannot evaluate a filter".to_owned(), ToString::to_string);
-        let shown = plural(count as u64, "resume offset", "resume offsets");
+        let offsets = plural(count as u64, "resume offset", "resume offsets");
         (count > 0).then(|| {
-            let text = format!("{cause}. The result has {shown} that the flow may not include");
+            let text = format!("{cause}. The result has {offsets} that the flow may not include");
             MirrorFinding::warning("filter_not_understood", text)
                 .in_flow(flow)
                 .with_next("select the groups to fail over with --group GROUP")
@@ -175,10 +175,11 @@ pub(crate) fn failover_checklist(
     flow: &FlowName,
     files: OffsetFiles,
 ) -> Result<Checklist, OpError> {
-    let (sources, known) = read_for_dashboard(context, log_dirs)?;
-    let failover = Failover::inspect(context, &sources, &known, flow, &[])?;
-    let mut findings = read_problems(&known.facts);
-    let (written, mut set_offsets) = if files == OffsetFiles::Write {
+    let (sources, inspection) = read_for_dashboard(context, log_dirs)?;
+    // The empty list selects all groups.
+    let failover = Failover::inspect(context, &sources, &inspection, flow, &[])?;
+    let mut findings = read_problems(&inspection.facts);
+    let (written, mut offset_step_lines) = if files == OffsetFiles::Write {
         let (message, commands) = write_files(context, &failover)?;
         findings.extend(failover.csv_finding());
         (Some(message), commands)
@@ -190,17 +191,17 @@ pub(crate) fn failover_checklist(
         (None, vec![text.to_owned()])
     };
     findings.extend(failover.findings());
-    set_offsets.extend(findings.iter().map(warning));
+    offset_step_lines.extend(findings.iter().map(warning_line));
     let mut lines: Vec<String> = written.iter().cloned().collect();
-    let steps = checklist(&known.facts, failover.flow, context.now, set_offsets);
+    let steps = promotion_checklist(&inspection.facts, failover.flow, context.now, offset_step_lines);
     for (number, step) in (1..).zip(steps) {
         if !lines.is_empty() {
             lines.push(String::new());
         }
         lines.push(format!("# {number}. {}", capitalized(step.title)));
         lines.push(sentence(&step.why));
-        lines.extend(step.facts.iter().map(|fact| format!("- {fact}")));
-        lines.extend(step.lines);
+        lines.extend(step.notes.iter().map(|fact| format!("- {fact}")));
+        lines.extend(step.commands);
     }
     Ok(Checklist { lines, written })
 }
@@ -219,7 +220,7 @@ fn write_files(context: &Context, failover: &Failover<'_>) -> Result<(String, Ve
     Ok((message, commands.collect()))
 }
 
-fn warning(finding: &MirrorFinding) -> String {
+fn warning_line(finding: &MirrorFinding) -> String {
     let place = finding.place.as_ref().map(|place| format!(" for {place}"));
     let next = finding.next.as_deref().map_or_default(capitalized);
     let text = finding_sentence(&finding.text);
@@ -253,7 +254,7 @@ pub(crate) fn write_csv<'a>(
 fn csv_contents(positions: &[FailoverPosition]) -> BTreeMap<&str, String> {
     let mut files: BTreeMap<&str, String> = BTreeMap::new();
     for row in positions.iter().filter(|row| row.can_be_set()) {
-        if let Some(position) = row.position {
+        if let Some(position) = row.resume_offset {
             let file = files.entry(&row.group).or_default();
             // Writing to a `String` cannot fail.
             let _ = writeln!(file, "{},{},{position}", csv_field(&row.remote_topic), row.partition);
@@ -268,7 +269,7 @@ fn csv_field(topic: &str) -> String {
     if topic.contains([',', '"']) { format!("\"{}\"", topic.replace('"', "\"\"")) } else { topic.into_owned() }
 }
 
-/// Returns a distinct file name for each group.
+/// Returns a distinct file name for each group. A name that is taken gets a number, as in `group~2.csv`.
 fn file_names<'a>(groups: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, String> {
     let mut names: BTreeMap<&str, String> = BTreeMap::new();
     let mut taken = BTreeSet::new();

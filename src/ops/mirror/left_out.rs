@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::sources::MirrorInspection;
 use crate::mirror::{
-    FailoverPosition, Flow, FlowName, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass, PositionNote, lint,
+    FailoverPosition, Flow, FlowName, FlowState, FlowStatus, POLICY_SPLIT_CODE, PolicyClass, PositionNote, lint,
 };
 use crate::present::mirror::MirrorFinding;
 use crate::present::text::plural;
@@ -15,10 +15,10 @@ use crate::terms::{CommandLine, shell};
 
 /// The partitions that do not exist on the target, by group and topic.
 #[derive(Debug, Default)]
-pub(super) struct LeftOut(BTreeMap<(String, String), BTreeSet<i32>>);
+pub(super) struct NotOnTarget(BTreeMap<(String, String), BTreeSet<i32>>);
 
-impl LeftOut {
-    pub(super) fn of_positions(positions: &[FailoverPosition]) -> Self {
+impl NotOnTarget {
+    pub(super) fn from_positions(positions: &[FailoverPosition]) -> Self {
         let mut left_out = Self::default();
         for position in positions {
             if position.notes.contains(&PositionNote::NotOnTarget) {
@@ -33,7 +33,6 @@ impl LeftOut {
         self.0.entry(key).or_default().insert(partition);
     }
 
-    /// Returns one sentence for each group and topic.
     pub(super) fn messages(&self, flow: &Flow) -> Vec<String> {
         let target = &flow.name.target;
         let message = |((group, topic), partitions): (&(String, String), &BTreeSet<i32>)| {
@@ -62,12 +61,12 @@ pub(crate) fn unknown_topics_finding(flow: &Flow, status: &FlowStatus) -> Option
     if flow.state != FlowState::Active {
         return None;
     }
-    let text = if let PolicyClass::Other(class) = &flow.policy.class {
+    let text = if let PolicyClass::Custom(class) = &flow.policy.class {
         format!(
             "the topic names of the replication policy {class:?} are unknown, so the lag and the group offsets are unknown too"
         )
     } else {
-        let mut unknown = status.topics.iter().filter(|(_, verdict)| verdict.is_copied().is_none());
+        let mut unknown = status.topic_verdicts.iter().filter(|(_, verdict)| verdict.is_copied().is_none());
         let (first, _) = unknown.next()?;
         format!(
             "krescue cannot evaluate the topic filter for {} (such as {first:?}), so the lag leaves them out",
@@ -79,11 +78,11 @@ pub(crate) fn unknown_topics_finding(flow: &Flow, status: &FlowStatus) -> Option
 }
 
 /// Warns that neither the source's groups nor the checkpoints were read, so that an empty result means nothing.
-pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
+pub(crate) fn unknown_groups_finding(inspection: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
     let FlowName { source, target } = &flow.name;
     let topic = flow.checkpoints_topic();
-    let checkpoints = known.facts.clusters.get(target).and_then(|cluster| cluster.checkpoints(&topic));
-    if known.facts.groups_of(source).is_some() || checkpoints.is_some() {
+    let checkpoints = inspection.facts.clusters.get(target).and_then(|cluster| cluster.checkpoints(&topic));
+    if inspection.facts.groups_of(source).is_some() || checkpoints.is_some() {
         return None;
     }
     let text = format!(
@@ -97,11 +96,12 @@ pub(super) fn add_source_text(flow: &Flow) -> String {
 }
 
 /// Warns that MirrorMaker 2's own checkpoints use other topic names than the ones shown.
-pub(super) fn policy_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
-    let lints = lint(&known.facts, std::slice::from_ref(flow)).lints;
-    let split = lints.into_iter().find(|lint| lint.code == POLICY_SPLIT)?;
+pub(super) fn policy_finding(inspection: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
+    let lints = lint(&inspection.facts, std::slice::from_ref(flow)).lints;
+    // This lint reports that the source connector and the checkpoint connector name the remote topics differently.
+    let split = lints.into_iter().find(|lint| lint.code == POLICY_SPLIT_CODE)?;
     let text = format!("{}. krescue leaves those names out and uses the names of the copied topics", split.text);
     let mut finding = MirrorFinding::warning("policy_mismatch", text).in_flow(flow);
     finding.place = split.place;
-    Some(finding.with_next(split.next))
+    Some(finding.with_next(split.next_step))
 }

@@ -1,12 +1,13 @@
 //! Plans to commit the groups' resume offsets on the target cluster of a MirrorMaker 2 failover, or to restore the
 //! previous ones. `super::failover` computes the offsets, and `ops::admin` applies the plan.
 //!
-//! A *flow* is the replication from one source cluster to one target.
+//! A *flow* is the replication from one source cluster to one target. An offset *can be set* if it is known and its
+//! group has no members on the target.
 
 use super::connection::{NamedCluster, connect};
 use super::failover::Failover;
-use super::left_out::LeftOut;
-use super::sources::{mm2_file, read};
+use super::left_out::NotOnTarget;
+use super::sources::{read_mm2_file, read_sources};
 use crate::engine::AdminStore;
 use crate::mirror::{FailoverPosition, Flow, GroupFacts, MirrorClusterFacts};
 use crate::ops::admin::plan::{nothing_to_restore, unreadable_changes};
@@ -17,17 +18,16 @@ use crate::plan::{AdminAction, AdminChange, GroupPosition, GroupPositions, Saved
 use crate::present::mirror::{FailoverAction, FailoverRequest};
 use crate::terms::{TopicPartition, shell};
 
-/// The message for a plan without changes.
 pub(crate) const NOTHING_TO_SET: &str =
     "nothing to change: every offset that can be set is already committed on the target";
 
 /// Reads the clusters again and plans `request`. It refuses if there is nothing to change.
 pub(crate) fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<AdminChange, OpError> {
     let sources = &context.mirror;
-    let known = read(context, sources)?;
-    let groups = if let FailoverAction::Set(groups) = &request.act { groups.as_slice() } else { &[] };
-    let failover = Failover::inspect(context, sources, &known, &request.flow, groups)?;
-    let (plan, left_out) = match request.act {
+    let inspection = read_sources(context, sources)?;
+    let groups = if let FailoverAction::Set(groups) = &request.action { groups.as_slice() } else { &[] };
+    let failover = Failover::inspect(context, sources, &inspection, &request.flow, groups)?;
+    let (plan, left_out) = match request.action {
         FailoverAction::Set(_) => (failover.plan_set()?, failover.left_out()),
         FailoverAction::Restore => (failover.plan_restore()?, vec![]),
     };
@@ -45,7 +45,7 @@ pub(crate) fn failover_client(context: &Context, positions: &GroupPositions) -> 
             .code(ErrorCode::StateDamaged)
             .hint("Make the plan again.")
     })?;
-    let file = context.mirror.mm2.as_deref().map(mm2_file);
+    let file = context.mirror.mm2_config.as_deref().map(read_mm2_file);
     let settings = file.transpose()?.map(|file| file.settings);
     connect(context, NamedCluster { alias, address, cluster_id: None }, settings.as_ref())
 }
@@ -75,14 +75,14 @@ pub(crate) fn plan_matches(
 impl Failover<'_> {
     pub(crate) fn connect(&self) -> Result<BlockingClient, OpError> {
         let target = NamedCluster { alias: &self.flow.name.target, address: self.running_target()?, cluster_id: None };
-        BlockingClient::of(connect(self.context, target, self.known.settings.as_ref())?)
+        BlockingClient::with_runtime(connect(self.context, target, self.inspection.settings.as_ref())?)
     }
 
     /// Plans to commit the resume offsets. Returns `None` if they are already committed.
     pub(crate) fn plan_set(&self) -> Result<Option<AdminChange>, OpError> {
         let address = self.running_target()?;
-        let changes = changes(self.target_facts(), &self.positions);
-        Ok(self.plan(address, changes, None, self.left_out()))
+        let changes = offset_changes(self.target_facts(), &self.positions);
+        Ok(self.plan_of(address, changes, None, self.left_out()))
     }
 
     /// Plans to restore the offsets that the last applied plan replaced. Returns `None` if it replaced none.
@@ -90,16 +90,17 @@ impl Failover<'_> {
         let address = self.running_target()?;
         let facts = self.target_facts();
         let cluster_id = facts.and_then(|facts| facts.cluster_id.as_ref());
-        let (act, hash) = last_change(self.context, self.flow, cluster_id)?;
+        let (act, hash) = inverse_of_last_plan(self.context, self.flow, cluster_id)?;
         let changes = accept_unchanged(facts, act.changes);
-        Ok(self.plan(address, changes, Some(hash), unreadable_changes(self.context)))
+        Ok(self.plan_of(address, changes, Some(hash), unreadable_changes(self.context)))
     }
 
     fn left_out(&self) -> Vec<String> {
-        LeftOut::of_positions(&self.positions).messages(self.flow)
+        NotOnTarget::from_positions(&self.positions).messages(self.flow)
     }
 
-    fn plan(
+    /// Returns `None` if there are no `changes`. `restores` is the hash of the plan that they undo, if any.
+    fn plan_of(
         &self,
         address: &str,
         changes: Vec<GroupPosition>,
@@ -119,7 +120,7 @@ impl Failover<'_> {
     fn running_target(&self) -> Result<&str, OpError> {
         let alias = &self.flow.name.target;
         let option = format!("--cluster {}=HOST:PORT", shell::quote(alias));
-        if let Some(cause) = self.known.facts.unreached.get(alias) {
+        if let Some(cause) = self.inspection.facts.unreached.get(alias) {
             let text = format!("the cluster {alias} does not answer, so its offsets cannot be changed: {cause}");
             let hint = format!("Check the address in {option} and that the cluster is running.");
             return Err(OpError::failed(text).code(ErrorCode::ClusterUnreachable).hint(hint));
@@ -133,13 +134,13 @@ impl Failover<'_> {
 }
 
 /// Returns the offsets that can be set and that differ from the groups' commits on the target.
-fn changes(target: Option<&MirrorClusterFacts>, positions: &[FailoverPosition]) -> Vec<GroupPosition> {
+fn offset_changes(target: Option<&MirrorClusterFacts>, positions: &[FailoverPosition]) -> Vec<GroupPosition> {
     let groups = target.and_then(MirrorClusterFacts::groups).unwrap_or_default();
     let mut changes = vec![];
     for row in positions.iter().filter(|row| row.can_be_set()) {
         let partition = TopicPartition::new(row.remote_topic.clone(), row.partition);
-        let before = commit_of(groups.get(row.group.as_str()).copied(), &partition);
-        if let Some(offset) = row.position
+        let before = saved_commit(groups.get(row.group.as_str()).copied(), &partition);
+        if let Some(offset) = row.resume_offset
             && before.as_ref().is_none_or(|before| before.offset != offset)
         {
             let to = SavedCommit { offset, leader_epoch: None, metadata: String::new() };
@@ -150,26 +151,26 @@ fn changes(target: Option<&MirrorClusterFacts>, positions: &[FailoverPosition]) 
     changes
 }
 
-fn commit_of(group: Option<&GroupFacts>, partition: &TopicPartition) -> Option<SavedCommit> {
+fn saved_commit(group: Option<&GroupFacts>, partition: &TopicPartition) -> Option<SavedCommit> {
     let commit = group?.commits.get(&partition.topic)?.get(&partition.partition)?;
     Some(SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata.clone() })
 }
 
-/// Adjusts the restore `back` for groups that an interrupted apply did not reach. They are still at their old offset,
+/// Adjusts a `restore` for groups that an interrupted apply did not reach. They are still at their old offset,
 /// which must not count as a change by someone else.
-fn accept_unchanged(target: Option<&MirrorClusterFacts>, mut back: Vec<GroupPosition>) -> Vec<GroupPosition> {
+fn accept_unchanged(target: Option<&MirrorClusterFacts>, mut restore: Vec<GroupPosition>) -> Vec<GroupPosition> {
     let groups = target.and_then(MirrorClusterFacts::groups).unwrap_or_default();
-    for change in &mut back {
-        let now = commit_of(groups.get(change.group.as_str()).copied(), &change.partition);
+    for change in &mut restore {
+        let now = saved_commit(groups.get(change.group.as_str()).copied(), &change.partition);
         if now.as_ref().is_some_and(|now| now.offset == change.to.offset) {
             change.before = now;
         }
     }
-    back
+    restore
 }
 
 /// Returns the inverse of the last applied plan of this flow, and that plan's hash.
-fn last_change(
+fn inverse_of_last_plan(
     context: &Context,
     flow: &Flow,
     cluster_id: Option<&String>,
@@ -177,7 +178,7 @@ fn last_change(
     let active = AdminStore::new(&context.state_dir()?.value).active_changes();
     let flow = flow.name.to_string();
     let of_flow = |act: &AdminAction| matches!(act, AdminAction::GroupPositions(positions) if positions.flow == flow);
-    let last = active.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
+    let last = active.iter().rfind(|saved| saved.plan.cluster_id.as_ref() == cluster_id && of_flow(&saved.plan.act));
     let found = last.and_then(|last| match last.plan.inverse()? {
         AdminAction::GroupPositions(act) => Some((act, last.hash.clone())),
         _ => None,
@@ -193,7 +194,7 @@ mod tests {
 
     /// Returns the offset that a restore from 50 to 10 expects, for a group that is at `offset`.
     fn expected(offset: i64) -> Option<i64> {
-        let kept = |offset| SavedCommit { offset: Offset(offset), leader_epoch: None, metadata: String::new() };
+        let saved = |offset| SavedCommit { offset: Offset(offset), leader_epoch: None, metadata: String::new() };
         let commit = CommitFact {
             offset: Offset(offset),
             leader_epoch: None,
@@ -204,13 +205,13 @@ mod tests {
         let group = GroupFacts { commits: [("t".to_owned(), [(0, commit)].into())].into(), ..GroupFacts::default() };
         let target =
             MirrorClusterFacts { live_groups: Some([("g".to_owned(), group)].into()), ..MirrorClusterFacts::default() };
-        let back = GroupPosition {
+        let restore = GroupPosition {
             group: "g".to_owned(),
             partition: TopicPartition::new("t", 0),
-            to: kept(10),
-            before: Some(kept(50)),
+            to: saved(10),
+            before: Some(saved(50)),
         };
-        Some(accept_unchanged(Some(&target), vec![back]).pop()?.before?.offset.0)
+        Some(accept_unchanged(Some(&target), vec![restore]).pop()?.before?.offset.0)
     }
 
     #[test]

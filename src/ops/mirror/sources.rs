@@ -1,7 +1,7 @@
 //! Reads the `MirrorFacts` of every `mirror` command from the MirrorMaker 2 configuration (`--mm2`), log dirs, running
 //! clusters and facts files (`--facts`). It merges them by cluster alias.
 //!
-//! A *flow* is the replication from one cluster to another. A second reading measures how fast flows copy.
+//! A *flow* is the replication from one cluster to another. Its rate comes from two samples of the high watermarks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -18,10 +18,11 @@ use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts, read_copies, read_uncopied};
 use crate::format::properties::Properties;
 use crate::format::text::{decode, host_output};
-use crate::mirror::rate::{FlowRate, Growth, lagging};
+use crate::mirror::rate::{FlowRate, GrowthPerMinute, lagging_partitions};
 use crate::mirror::{
-    ConnectFile, FACTS_SCHEMA, FactFinding, Flow, FlowName, Lint, MirrorClusterFacts, MirrorFacts, MirrorProperties,
-    Thinning, VersionSource, copy_inspection_requests, detail_requests, known_flows, version_of,
+    ConnectFile, FACTS_SCHEMA_VERSION, FactFinding, Flow, FlowName, Lint, MirrorClusterFacts, MirrorFacts,
+    MirrorProperties, SyncThinning, VersionSource, copy_inspection_requests, detail_requests, known_flows,
+    mirror_maker_version,
 };
 use crate::ops::cluster::connection::{BlockingClient, ExpectedCluster};
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
@@ -50,7 +51,7 @@ pub(crate) struct FactsObject {
 
 impl FactsObject {
     pub(crate) fn new(facts: MirrorFacts) -> Self {
-        Self { kind: "mirror_facts".to_owned(), schema: FACTS_SCHEMA, facts }
+        Self { kind: "mirror_facts".to_owned(), schema: FACTS_SCHEMA_VERSION, facts }
     }
 }
 
@@ -82,15 +83,14 @@ impl MirrorInspection {
         })
     }
 
-    /// Returns how the MirrorMaker 2 version of `flow` is known.
     pub(crate) fn version_source(&self, flow: &Flow) -> VersionSource {
-        version_of(self.facts.clusters.get(&flow.name.target), self.version).1
+        mirror_maker_version(self.facts.clusters.get(&flow.name.target), self.version).1
     }
 
     /// Reads the records of the remote topics on this host. This reads far more data than all other facts together.
     pub(crate) fn inspect_copies(&mut self, context: &Context) {
         let requests = copy_inspection_requests(&self.facts, &self.flows);
-        read_copies(&RealStorage, &requests, &context.host, &mut self.facts);
+        read_copies(&RealStorage, &requests, &context.host_name, &mut self.facts);
     }
 
     /// Measures how fast the lagging flows between running clusters copy. Returns at once if no flow lags.
@@ -98,32 +98,36 @@ impl MirrorInspection {
         let aliases = |flow: &Flow| [flow.name.source.clone(), flow.name.target.clone()];
         let running =
             self.flows.iter().filter(|flow| aliases(flow).iter().all(|alias| self.clients.contains_key(alias)));
-        let flows: Vec<_> = running.filter(|flow| !lagging(&self.facts, flow).is_empty()).collect();
+        let flows: Vec<_> = running.filter(|flow| !lagging_partitions(&self.facts, flow).is_empty()).collect();
         if flows.is_empty() {
             return Vec::new();
         }
-        let wanted: BTreeSet<_> = flows.iter().copied().flat_map(aliases).collect();
-        let clients = self.clients.iter().filter(|(alias, _)| wanted.contains(*alias));
-        let before: Vec<_> = clients.clone().map(|(_, live)| live.run(rate_sample(&live.client))).collect();
+        let involved: BTreeSet<_> = flows.iter().copied().flat_map(aliases).collect();
+        let clients = self.clients.iter().filter(|(alias, _)| involved.contains(*alias));
+        let before: Vec<_> = clients.clone().map(|(_, live)| live.block_on(rate_sample(&live.client))).collect();
         std::thread::sleep(RATE_INTERVAL);
         let grown: BTreeMap<_, _> = clients
             .zip(before)
-            .map(|((alias, live), before)| (alias, growth(&before, live.run(rate_sample(&live.client)))))
+            .map(|((alias, live), before)| {
+                (alias, growth_per_minute(&before, live.block_on(rate_sample(&live.client))))
+            })
             .collect();
-        let rate =
-            |flow: &Flow| FlowRate::of(&self.facts, flow, grown.get(&flow.name.source)?, grown.get(&flow.name.target)?);
+        let rate = |flow: &Flow| {
+            FlowRate::from_growth(&self.facts, flow, grown.get(&flow.name.source)?, grown.get(&flow.name.target)?)
+        };
         flows.into_iter().filter_map(|flow| Some((flow, rate(flow)?))).collect()
     }
 
     /// Adds the trend of each lagging flow to `lints`, first among those of its severity.
     pub(crate) fn add_trends(&self, lints: &mut Vec<Lint>) {
         let rates = self.measure_rates().into_iter();
-        lints.splice(..0, rates.map(|(flow, rate)| rate.lint(flow, rate_text(&rate))));
+        lints.splice(..0, rates.map(|(flow, rate)| rate.to_lint(flow, rate_text(&rate))));
         lints.order_by_key(Lint::severity);
     }
 }
 
-pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorInspection, OpError> {
+/// Reads all `sources`, finds the flows in them, and then reads the details that depend on those flows.
+pub(crate) fn read_sources(context: &Context, sources: &MirrorSources) -> Result<MirrorInspection, OpError> {
     if sources.is_empty() {
         return Err(OpError::usage("no cluster or MirrorMaker 2 configuration was given")
             .code(ErrorCode::MirrorInput)
@@ -133,45 +137,54 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
                 CommandLine::mirror_facts()
             )));
     }
-    let log_dirs = sources.cluster.iter().flat_map(log_dirs_of);
-    demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2));
+    let log_dirs = sources.clusters.iter().flat_map(log_dirs_of);
+    // If one of the paths is in the sample data of `krescue demo`, krescue must connect to no cluster.
+    demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2_config));
     let mut facts = MirrorFacts::default();
     let mut settings = None;
     let mut version = sources.mm2_version;
-    if let Some(path) = &sources.mm2 {
-        let file = mm2_file(path)?;
+    if let Some(path) = &sources.mm2_config {
+        let file = read_mm2_file(path)?;
         facts.properties = Some(file.masked);
         settings = Some(file.settings);
         version = version.or(file.version);
     }
-    for path in &sources.facts {
-        for more in facts_files(path)? {
+    for path in &sources.facts_files {
+        for more in read_facts_file(path)? {
             for (alias, cluster) in &more.clusters {
                 check_same_cluster(&facts, alias, cluster)?;
             }
             facts.merge(more);
         }
     }
-    let thinning = version.map_or_else(Thinning::default, Thinning::of);
+    // MirrorMaker 2 keeps only some offset syncs. Which ones it drops (its *thinning*) depends on the release.
+    let thinning = version.map_or_else(SyncThinning::default, SyncThinning::for_version);
     let mut clients = BTreeMap::new();
     let mut budget = connection::TimeBudget::new();
-    for place in &sources.cluster {
-        match &place.at {
+    for source in &sources.clusters {
+        match &source.location {
             ClusterLocation::LogDirs(dirs) => {
-                let cluster = from_disk(context, &place.alias, dirs, thinning)?;
-                check_same_cluster(&facts, &place.alias, &cluster)?;
-                facts.merge_cluster(&place.alias, cluster);
+                let cluster = read_stopped_cluster(context, &source.alias, dirs, thinning)?;
+                check_same_cluster(&facts, &source.alias, &cluster)?;
+                facts.merge_cluster(&source.alias, cluster);
             }
             ClusterLocation::Live(address) => {
-                let cluster_id = known_cluster_id(&facts, sources, &place.alias);
-                let source = connection::NamedCluster { alias: &place.alias, address, cluster_id };
-                let read = connection::read(context, source, settings.as_ref(), thinning, &mut facts, &mut budget)?;
-                clients.extend(read.map(|live| (place.alias.clone(), live)));
+                let cluster_id = known_cluster_id(&facts, sources, &source.alias);
+                let named = connection::NamedCluster { alias: &source.alias, address, cluster_id };
+                let read = connection::read_running_cluster(
+                    context,
+                    named,
+                    settings.as_ref(),
+                    thinning,
+                    &mut facts,
+                    &mut budget,
+                )?;
+                clients.extend(read.map(|live| (source.alias.clone(), live)));
             }
         }
     }
     if facts.clusters.is_empty() && !facts.unreached.is_empty() {
-        return Err(connection::unreached(&facts.unreached));
+        return Err(connection::all_unreached_error(&facts.unreached));
     }
     check_aliases(&facts)?;
     let flows = known_flows(&facts, version);
@@ -180,15 +193,16 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
             continue;
         };
         match clients.get(&alias) {
-            Some(client) => connection::read_again(client, &request, cluster),
-            None => read_uncopied(&RealStorage, &request, &context.host, cluster),
+            Some(client) => connection::read_flow_details(client, &request, cluster),
+            // The cluster is known only from files. Find the segments with the first records that are not mirrored yet.
+            None => read_uncopied(&RealStorage, &request, &context.host_name, cluster),
         }
     }
     Ok(MirrorInspection { facts, flows, version, settings, clients })
 }
 
-fn log_dirs_of(place: &ClusterSource) -> &[PathBuf] {
-    match &place.at {
+fn log_dirs_of(source: &ClusterSource) -> &[PathBuf] {
+    match &source.location {
         ClusterLocation::LogDirs(dirs) => dirs,
         ClusterLocation::Live(_) => &[],
     }
@@ -200,8 +214,8 @@ fn log_dirs_of(place: &ClusterSource) -> &[PathBuf] {
 fn known_cluster_id(facts: &MirrorFacts, sources: &MirrorSources, alias: &str) -> Option<String> {
     let read = facts.clusters.get(alias);
     read.and_then(|cluster| cluster.cluster_id.clone()).or_else(|| {
-        let mut places = sources.cluster.iter().filter(|place| place.alias == alias);
-        places.find_map(|place| ExpectedCluster::of_log_dirs(log_dirs_of(place)).id().map(str::to_owned))
+        let mut of_alias = sources.clusters.iter().filter(|source| source.alias == alias);
+        of_alias.find_map(|source| ExpectedCluster::of_log_dirs(log_dirs_of(source)).id().map(str::to_owned))
     })
 }
 
@@ -209,20 +223,20 @@ fn known_cluster_id(facts: &MirrorFacts, sources: &MirrorSources, alias: &str) -
 fn check_same_cluster(facts: &MirrorFacts, alias: &str, more: &MirrorClusterFacts) -> Result<(), OpError> {
     let known = facts.clusters.get(alias);
     match (known.and_then(|cluster| cluster.cluster_id.as_ref()), &more.cluster_id) {
-        (Some(first), Some(second)) if first != second => Err(connection::two_clusters(alias, first, second)),
+        (Some(first), Some(second)) if first != second => Err(connection::two_clusters_error(alias, first, second)),
         _ => Ok(()),
     }
 }
 
-fn from_disk(
+fn read_stopped_cluster(
     context: &Context,
     alias: &str,
     log_dirs: &[PathBuf],
-    thinning: Thinning,
+    thinning: SyncThinning,
 ) -> Result<MirrorClusterFacts, OpError> {
     refuse_mount_points(log_dirs, "--cluster")?;
     let counter = AtomicU64::new(0);
-    let request = FactsRequest { log_dirs, host: &context.host, now: context.now, thinning, counter: &counter };
+    let request = FactsRequest { log_dirs, host: &context.host_name, now: context.now, thinning, counter: &counter };
     read_cluster_facts(&RealStorage, request).map_err(|error| {
         OpError::failed(format!("cannot read the log dirs of cluster \"{alias}\""))
             .code(ErrorCode::LogDirMissing)
@@ -241,30 +255,35 @@ pub(super) fn read_for_dashboard(
     log_dirs: &[PathBuf],
 ) -> Result<(MirrorSources, MirrorInspection), OpError> {
     if !context.mirror.is_empty() {
-        return Ok((context.mirror.clone(), read(context, &context.mirror)?));
+        return Ok((context.mirror.clone(), read_sources(context, &context.mirror)?));
     }
     let named = |alias: &str| MirrorSources {
-        cluster: vec![ClusterSource { alias: alias.to_owned(), at: ClusterLocation::LogDirs(log_dirs.to_vec()) }],
+        clusters: vec![ClusterSource {
+            alias: alias.to_owned(),
+            location: ClusterLocation::LogDirs(log_dirs.to_vec()),
+        }],
         ..context.mirror.clone()
     };
-    let mut known = read(context, &named(OWN_ALIAS))?;
-    let own = known.facts.clusters.remove(OWN_ALIAS).unwrap_or_default();
+    // Only its facts show what MirrorMaker 2 calls this cluster, so it is read first and renamed afterwards.
+    let mut inspection = read_sources(context, &named(OWN_ALIAS))?;
+    let own = inspection.facts.clusters.remove(OWN_ALIAS).unwrap_or_default();
     let alias = own.own_alias().unwrap_or_else(|| OWN_ALIAS.to_owned());
-    known.facts.clusters.insert(alias.clone(), own);
-    known.flows = known_flows(&known.facts, None);
-    Ok((named(&alias), known))
+    inspection.facts.clusters.insert(alias.clone(), own);
+    // The flows are named after the aliases, so they are found again. `None` is the unknown MirrorMaker 2 version.
+    inspection.flows = known_flows(&inspection.facts, None);
+    Ok((named(&alias), inspection))
 }
 
 /// Reads the state for the dashboard from the sources in `context`, or from `log_dirs` if there are none.
 pub(crate) fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
-    let (sources, known) = read_for_dashboard(context, log_dirs)?;
-    let running = sources.cluster.iter().filter(|place| matches!(place.at, ClusterLocation::Live(_)));
-    let mut state = MirrorState::new(&known.facts, &known.flows, known.version);
-    known.add_trends(&mut state.lints);
+    let (sources, inspection) = read_for_dashboard(context, log_dirs)?;
+    let running = sources.clusters.iter().filter(|place| matches!(place.location, ClusterLocation::Live(_)));
+    let mut state = MirrorState::new(&inspection.facts, &inspection.flows, inspection.version);
+    inspection.add_trends(&mut state.lints);
     Ok(MirrorState {
-        words: sources.words(),
-        living: running.map(|place| place.alias.clone()).collect(),
-        clock: context.now_given.then_some(context.now),
+        command_options: sources.option_arguments(),
+        running_clusters: running.map(|place| place.alias.clone()).collect(),
+        fixed_now: context.is_now_given.then_some(context.now),
         ..state
     })
 }
@@ -274,7 +293,7 @@ fn check_aliases(facts: &MirrorFacts) -> Result<(), OpError> {
     let Some(file) = &facts.properties else {
         return Ok(());
     };
-    let aliases = file.aliases();
+    let aliases = file.cluster_aliases();
     if aliases.len() > MAX_ALIASES {
         let text = format!("{} lists {} clusters, and the limit is {MAX_ALIASES}", file.file, aliases.len());
         return Err(OpError::usage(text)
@@ -294,7 +313,7 @@ type RateSample = BTreeMap<TopicPartition, (Offset, Instant)>;
 
 async fn rate_sample(client: &Client) -> RateSample {
     let mut ends = RateSample::new();
-    let leaders = client.metadata(None).await.map(|metadata| metadata.by_leader());
+    let leaders = client.metadata(None).await.map(|metadata| metadata.partitions_by_leader());
     for (leader, partitions) in leaders.unwrap_or_default() {
         let answers = client.known_offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
         let at = Instant::now();
@@ -303,7 +322,7 @@ async fn rate_sample(client: &Client) -> RateSample {
     ends
 }
 
-fn growth(before: &RateSample, after: RateSample) -> Growth {
+fn growth_per_minute(before: &RateSample, after: RateSample) -> GrowthPerMinute {
     let rates = after.into_iter().filter_map(|(partition, (end, at))| {
         let (start, since) = before.get(&partition)?;
         let gained = u128::try_from(end.0.checked_sub(start.0)?).ok()?;
@@ -313,18 +332,16 @@ fn growth(before: &RateSample, after: RateSample) -> Growth {
     rates.collect()
 }
 
-/// A MirrorMaker 2 configuration.
 pub(super) struct Mm2File {
     /// The properties, with their secrets.
     pub(super) settings: Properties,
     /// The same without secrets.
     masked: MirrorProperties,
-    /// The Kafka version, if the file names it.
     version: Option<KafkaVersion>,
 }
 
 /// Reads `mm2.properties`, Connect's connector JSON or a Strimzi resource.
-pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
+pub(super) fn read_mm2_file(path: &Path) -> Result<Mm2File, OpError> {
     let unreadable = |source| SettingsError::Read { path: path.to_owned(), source };
     let bytes = read_input(path, limits::MM2_CONFIG.len()).map_err(unreadable)?;
     let text = decode(&bytes, limits::MM2_CONFIG.len()).map_err(|error| unreadable(io::Error::other(error)))?;
@@ -355,11 +372,11 @@ pub(crate) fn halted_connectors(path: &Path) -> Vec<String> {
             path.display()
         )
     };
-    file.into_iter().flat_map(|file| file.halted).map(warning).collect()
+    file.into_iter().flat_map(|file| file.halted_connectors).map(warning).collect()
 }
 
 /// Reads the output of `mirror facts` from one host or from many. A host that gave none becomes a finding of each cluster.
-fn facts_files(path: &Path) -> Result<Vec<MirrorFacts>, OpError> {
+fn read_facts_file(path: &Path) -> Result<Vec<MirrorFacts>, OpError> {
     #[derive(Deserialize)]
     struct Head {
         schema: u32,
@@ -380,9 +397,9 @@ fn facts_files(path: &Path) -> Result<Vec<MirrorFacts>, OpError> {
     let mut all = Vec::new();
     for json in &output.objects {
         let Head { schema } = serde_json::from_str(json).map_err(|error| failed(&error))?;
-        if schema != FACTS_SCHEMA {
+        if schema != FACTS_SCHEMA_VERSION {
             return Err(OpError::failed(format!(
-                "{} has the format mirror_facts version {schema}, but this krescue reads version {FACTS_SCHEMA}",
+                "{} has the format mirror_facts version {schema}, but this krescue reads version {FACTS_SCHEMA_VERSION}",
                 path.display()
             ))
             .code(ErrorCode::FileInvalid)
@@ -407,9 +424,9 @@ fn facts_files(path: &Path) -> Result<Vec<MirrorFacts>, OpError> {
         );
         return Err(failed(&io::Error::other(cause)));
     }
-    let mut named = BTreeSet::new();
+    let mut seen_aliases = BTreeSet::new();
     for (alias, cluster) in all.iter_mut().flat_map(|facts| &mut facts.clusters) {
-        if named.insert(alias.clone()) {
+        if seen_aliases.insert(alias.clone()) {
             cluster.findings.extend(findings.iter().cloned());
         }
     }

@@ -3,21 +3,19 @@
 //! Each such pair of clusters is a *flow*. `crate::mirror` computes the offsets. This module selects the flows and the
 //! group, and explains why an offset has no translation.
 
-use super::left_out::{LeftOut, add_source_text, policy_finding};
+use super::left_out::{NotOnTarget, add_source_text, policy_finding};
 use super::sources::MirrorInspection;
-use crate::mirror::{CannotTranslate, FilterResult, Flow, FlowName, FlowState, Translation, translations};
+use crate::mirror::{CannotTranslate, FilterResult, Flow, FlowName, FlowState, Translation, translate_commits};
 use crate::ops::OpError;
 use crate::present::mirror::{FindingLevel, MirrorFinding};
 use crate::terms::CommandLine;
 
-/// The translated offsets of one flow.
 pub(crate) struct FlowTranslations<'a> {
     pub(crate) flow: &'a Flow,
     pub(crate) translations: Vec<Translation>,
     pub(crate) findings: Vec<MirrorFinding>,
 }
 
-/// The translated offsets of all selected flows.
 pub(crate) struct Translations<'a> {
     pub(crate) flows: Vec<FlowTranslations<'a>>,
     /// Why the selected group has no translation in any flow.
@@ -26,39 +24,41 @@ pub(crate) struct Translations<'a> {
 
 /// Translates the offsets of `group` in the flow `only`. `None` selects all groups, or all active flows.
 pub(crate) fn translate<'a>(
-    known: &'a MirrorInspection,
+    inspection: &'a MirrorInspection,
     only: Option<&FlowName>,
     group: Option<&str>,
 ) -> Result<Translations<'a>, OpError> {
     if let Some(name) = only {
-        known.flow(name)?;
+        // This fails for a flow that does not exist.
+        inspection.flow(name)?;
     }
     let is_selected = |flow: &&Flow| flow.state == FlowState::Active && only.is_none_or(|name| flow.name == *name);
     let mut flows = vec![];
     let mut has_commits = false;
-    for flow in known.flows.iter().filter(is_selected) {
-        let (all, findings) = match translations(&known.facts, flow) {
-            Ok(mut all) => {
-                all.retain(|translation| group.is_none_or(|group| translation.group == group));
-                has_commits |= !all.is_empty();
-                let mut findings = remove_missing(known, flow, &mut all).findings(flow);
-                findings.extend(policy_finding(known, flow));
-                (all, findings)
+    for flow in inspection.flows.iter().filter(is_selected) {
+        let (translated, findings) = match translate_commits(&inspection.facts, flow) {
+            Ok(mut translated) => {
+                translated.retain(|translation| group.is_none_or(|group| translation.group == group));
+                has_commits |= !translated.is_empty();
+                let mut findings = remove_not_on_target(inspection, flow, &mut translated).findings(flow);
+                findings.extend(policy_finding(inspection, flow));
+                (translated, findings)
             }
-            Err(error) => (vec![], vec![cannot_translate(flow, &error, only.is_some())]),
+            Err(error) => (vec![], vec![cannot_translate_finding(flow, &error, only.is_some())]),
         };
-        flows.push(FlowTranslations { flow, translations: all, findings });
+        flows.push(FlowTranslations { flow, translations: translated, findings });
     }
     let untranslated = if has_commits { None } else { group };
-    Ok(Translations { flows, group_findings: untranslated.map_or_default(|group| why_untranslated(known, group)) })
+    Ok(Translations { flows, group_findings: untranslated.map_or_default(|group| why_untranslated(inspection, group)) })
 }
 
 /// Removes the translated offsets of partitions that do not exist on the target, and returns those partitions.
-fn remove_missing(known: &MirrorInspection, flow: &Flow, all: &mut Vec<Translation>) -> LeftOut {
-    let target = known.facts.clusters.get(&flow.name.target);
-    let mut left_out = LeftOut::default();
-    all.retain(|translation| {
-        let (Some(target), Some(topic), Some(_)) = (target, &translation.remote_topic, translation.downstream) else {
+fn remove_not_on_target(inspection: &MirrorInspection, flow: &Flow, translated: &mut Vec<Translation>) -> NotOnTarget {
+    let target = inspection.facts.clusters.get(&flow.name.target);
+    let mut left_out = NotOnTarget::default();
+    translated.retain(|translation| {
+        let (Some(target), Some(topic), Some(_)) = (target, &translation.remote_topic, translation.target_offset)
+        else {
             return true;
         };
         let is_missing = target.has_partition(topic, translation.partition) == Some(false);
@@ -70,7 +70,7 @@ fn remove_missing(known: &MirrorInspection, flow: &Flow, all: &mut Vec<Translati
     left_out
 }
 
-fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -> MirrorFinding {
+fn cannot_translate_finding(flow: &Flow, error: &CannotTranslate, was_requested: bool) -> MirrorFinding {
     if matches!(error, CannotTranslate::Filter(_)) {
         let text = format!("{error}. The groups and topics of this flow are unknown, so no offset is translated");
         return MirrorFinding::warning("filter_not_understood", text).in_flow(flow).with_next(format!(
@@ -87,10 +87,10 @@ fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -
     finding
 }
 
-fn why_untranslated(known: &MirrorInspection, group: &str) -> Vec<MirrorFinding> {
+fn why_untranslated(inspection: &MirrorInspection, group: &str) -> Vec<MirrorFinding> {
     let mut findings = vec![];
-    for flow in &known.flows {
-        let groups = known.facts.groups_of(&flow.name.source);
+    for flow in &inspection.flows {
+        let groups = inspection.facts.groups_of(&flow.name.source);
         let Some(facts) = groups.and_then(|groups| groups.get(group).copied()) else {
             continue;
         };

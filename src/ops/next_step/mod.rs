@@ -6,6 +6,9 @@
 //! `Advisor` proposes a krescue command only after a *trial*: it makes the command's plan without storing it, and runs
 //! it through the *gate*, which checks every precondition of applying it. The methods for each kind of step are in
 //! `free_space`, `repairs`, `recovery` and `unattended`. `outline` previews the later steps.
+//!
+//! A *budget* compares the free space of a volume with what must be written to it. Paths that share their free space
+//! are in one *pool*. A *remedy* is anything that frees space, and a *cleanup* is a plan that applies remedies.
 
 pub(crate) mod cost;
 mod free_space;
@@ -19,23 +22,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use self::free_space::ReadCleanups;
-use self::outline::{Outliner, TrialPreview, Tried};
+use self::free_space::CleanupSurvey;
+use self::outline::{Outliner, TrialPreview, TriedStep};
 use self::recovery::follows_decisions;
-use self::repairs::Situation;
-use super::offline::gate::{self, GateRefusal};
-use super::offline::prepare::{Observer, OfflinePlanner, PlanPurpose};
+use self::repairs::CheckResults;
+use super::offline::gate::{self, GateRefusal, check_stopped};
+use super::offline::prepare::{Observer, OfflinePlanner};
 use super::state_dir::with_spare_dir;
 use super::{Context, ErrorCode, OpError};
 use crate::check::report::{BrokerState, HostReport};
-use crate::disk::{pool_of, release_free_memory};
-use crate::engine::{DraftPlan, EarlierScan, PlanHandle, Shortage};
+use crate::disk::{pool_id_of, release_free_memory};
+use crate::engine::{DraftPlan, EarlierScan, PlanHandle, SpaceShortage};
 use crate::host::{Host, HostBrokerState, names};
-use crate::ops::cleanup::{CleanupInspection, budgets, remedies, remedies_for};
+use crate::ops::cleanup::{CleanupInspection, budgets, remedies_for_request, unranked_remedies};
 use crate::ops::cluster::of_host;
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::backups::first_to_undo;
-use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::repeated_options;
 use crate::ops::service;
 use crate::plan::RecoveryPlan;
@@ -48,12 +50,12 @@ use crate::present::offline::has_work;
 use crate::present::offline::repair_options::PartitionRepairs;
 use crate::present::offline::request::{MetadataInputs, RecoverRequest, Request};
 use crate::present::service::ServiceAction;
-use crate::route::free_space::Size;
+use crate::route::free_space::CleanupSize;
 use crate::route::next_step::{CleanupObstacle, NextStep, StepKind};
 use crate::route::outline::Outline;
 use crate::route::{
-    self, AttemptOutcome, BrokerControl, ClusterState, Planned, Route, RouteAttempt, RouteAttempts, RouteChoices,
-    RouteFacts, RouteRepair, RouteStep, SpaceOptions, Unread,
+    self, AttemptOutcome, BrokerControl, ClusterState, Route, RouteAttempt, RouteAttempts, RouteChoices, RouteFacts,
+    RouteRepair, RouteStep, SpaceContext, StepPurpose, UnreadFact,
 };
 use crate::settings::{QuarantineSetting, SettingSource, Sourced};
 use crate::terms::broker_login::LoginOffer;
@@ -66,25 +68,25 @@ const MAX_ROUNDS: usize = 64;
 /// A next step, and what a front end needs to open it.
 #[derive(Debug, Clone)]
 pub(crate) struct Proposal {
-    pub(crate) shown: NextStep,
-    /// Set if the step is a plan.
-    pub(crate) step: Option<RequestStep>,
-    pub(crate) planned: Planned,
+    pub(crate) next_step: NextStep,
+    /// It is set if the step is a plan.
+    pub(crate) command: Option<StepCommand>,
+    pub(crate) purpose: StepPurpose,
     /// The route that it begins, if the caller has asked for that.
     pub(crate) outline: Option<Arc<Outline>>,
 }
 
 impl From<NextStep> for Proposal {
-    fn from(shown: NextStep) -> Self {
-        Self { shown, step: None, planned: Planned::Nothing, outline: None }
+    fn from(next_step: NextStep) -> Self {
+        Self { next_step, command: None, purpose: StepPurpose::NothingPlanned, outline: None }
     }
 }
 
 impl Proposal {
     pub(crate) const NOTHING: Self =
-        Self { shown: NextStep::NOTHING, step: None, planned: Planned::Nothing, outline: None };
+        Self { next_step: NextStep::NOTHING, command: None, purpose: StepPurpose::NothingPlanned, outline: None };
 
-    pub(crate) fn outside(error: &OpError) -> Self {
+    pub(crate) fn from_error(error: &OpError) -> Self {
         step_of_error(error).into()
     }
 }
@@ -93,58 +95,61 @@ impl Proposal {
 fn step_of_error(error: &OpError) -> NextStep {
     let cause = error.to_string();
     let hints = error.hints.clone();
-    let step = match error.code {
-        ErrorCode::VersionUnknown => StepKind::NameVersion { cause, hints },
-        _ => StepKind::RemoveRefusal { cause, hints },
+    let kind = match error.code {
+        ErrorCode::VersionUnknown => StepKind::SpecifyKafkaVersion { cause, hints },
+        _ => StepKind::RemoveErrorCause { cause, hints },
     };
-    NextStep::from(step).with_code(error.code.name())
+    NextStep::from(kind).with_code(error.code.name())
 }
 
 /// What a caller that wants the whole route passes to the advisor.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct OutlineRequest {
-    pub(crate) spared: BTreeSet<String>,
+    /// The topics whose records must not be deleted to free space.
+    pub(crate) spared_topics: BTreeSet<String>,
+    /// Whether the operator has chosen to keep the files that krescue does not recognize.
     pub(crate) keeps_unknown_files: bool,
-    /// The bytes that the next startup reads.
+    /// The bytes that Kafka would read at startup, from which the outline estimates how long that takes.
     pub(crate) startup_bytes: u64,
 }
 
-/// A request, with the options that it needs.
+/// The krescue command that takes a step: its request, and in `context` the global options that it needs.
 #[derive(Debug, Clone)]
-pub(crate) struct RequestStep {
+pub(crate) struct StepCommand {
     pub(crate) context: Context,
     pub(crate) request: Request,
 }
 
-impl RequestStep {
+impl StepCommand {
     fn has_backup_turned_off(&self) -> bool {
         let quarantine = self.context.settings.quarantine.as_ref();
-        quarantine.is_some_and(|quarantine| quarantine.value == QuarantineSetting::None)
+        quarantine.is_some_and(|quarantine| quarantine.value == QuarantineSetting::Disabled)
     }
 
-    /// Returns the same step without a backup, unless it has none.
+    /// Returns the same command without a backup, unless it has none.
     fn without_backup(&self) -> Option<Self> {
         if !self.request.takes_quarantine() || self.has_backup_turned_off() {
             return None;
         }
-        let mut step = self.clone();
+        let mut command = self.clone();
         let source = SettingSource::Flag { name: "--quarantine" };
-        step.context.settings.quarantine = Some(Sourced::new(QuarantineSetting::None, source));
-        Some(step)
+        command.context.settings.quarantine = Some(Sourced::new(QuarantineSetting::Disabled, source));
+        Some(command)
     }
 
-    /// Returns the same step with a fallback state dir, and a phrase about that dir for the step's description.
+    /// If the state dir is unusable, returns the command with another one, and a phrase to append to its action.
     fn with_spare_state_dir(&self) -> Option<(Self, String)> {
-        let (context, kept) = with_spare_dir(&self.context)?;
-        names::save(&context, &self.request.listed());
-        Some((Self { context, request: self.request.clone() }, format!(", with {kept}")))
+        let (context, remark) = with_spare_dir(&self.context)?;
+        names::save_list(&context, &self.request.named_partitions());
+        Some((Self { context, request: self.request.clone() }, format!(", with {remark}")))
     }
 
+    /// Makes this command the next step. `action` describes it, and `code` names the finding that it deals with.
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
         let has_no_backup = self.request.takes_quarantine() && self.has_backup_turned_off();
         let action = format!("{action}{}", if has_no_backup { ", without a backup" } else { "" });
         let shown = NextStep { code, ..NextStep::plan(action, self.request.arguments(&self.context)) };
-        Proposal { step: Some(self), ..shown.into() }
+        Proposal { command: Some(self), ..shown.into() }
     }
 }
 
@@ -155,8 +160,8 @@ enum NoPlan {
     /// The operator must do this first.
     Blocked(Box<NextStep>),
     FreesTooLittle(CleanupObstacle),
-    /// The plan lacks space. The step is that of its refusal, for a shortage outside the log dirs.
-    LacksSpace(Shortage, Box<NextStep>),
+    /// The plan lacks space. The step is the refusal's advice, in case no cleanup can free that space.
+    LacksSpace(SpaceShortage, Box<NextStep>),
 }
 
 impl NoPlan {
@@ -165,62 +170,63 @@ impl NoPlan {
     }
 }
 
-/// A step with its plan, or the fact that it has none.
 type PreparedStep = Result<Proposal, NoPlan>;
 
 /// Chooses a route from the facts about free space. The `bool` says whether the bytes that the repairs lack have been
 /// added to the volumes' budgets yet.
-type Chooser<'a> = dyn Fn(SpaceOptions<'_>, bool) -> Route + 'a;
+type Chooser<'a> = dyn Fn(SpaceContext<'_>, bool) -> Route + 'a;
 
-/// The facts that were read for one route.
+/// The facts that a route is chosen from. Each that is `None` is read only when the route asks for it.
 #[derive(Default)]
-struct RouteKnowledge {
+struct RouteInputs {
     broker: BrokerControl,
     budgets: Vec<VolumeBudget>,
     choices: RouteChoices,
+    /// Whether `budgets` include the bytes that the repairs lack.
     has_repair_needs: bool,
-    cleanups: Option<ReadCleanups>,
-    lists: Option<Vec<RemedyList>>,
+    cleanups: Option<CleanupSurvey>,
+    remedy_lists: Option<Vec<RemedyList>>,
     cluster: Option<ClusterState>,
     attempts: RouteAttempts,
 }
 
-impl RouteKnowledge {
+impl RouteInputs {
     fn new(host: &Host, budgets: Vec<VolumeBudget>, choices: RouteChoices) -> Self {
-        Self { broker: broker_of(host), budgets, choices, ..Self::default() }
+        Self { broker: broker_control(host), budgets, choices, ..Self::default() }
     }
 
     fn choose(&self, choose: &Chooser<'_>) -> Route {
         self.with_space(|space| choose(space, self.has_repair_needs))
     }
 
-    fn with_space<T>(&self, work: impl FnOnce(SpaceOptions<'_>) -> T) -> T {
-        let cleanups = self.cleanups.as_ref().map(ReadCleanups::facts);
-        work(SpaceOptions {
+    fn with_space<T>(&self, work: impl FnOnce(SpaceContext<'_>) -> T) -> T {
+        let cleanups = self.cleanups.as_ref().map(CleanupSurvey::facts);
+        work(SpaceContext {
             broker: &self.broker,
             budgets: &self.budgets,
             cleanups: cleanups.as_ref(),
-            lists: self.lists.as_deref(),
+            remedy_lists: self.remedy_lists.as_deref(),
             cluster: self.cluster.as_ref(),
             attempts: &self.attempts,
             choices: &self.choices,
         })
     }
 
-    fn block_listing(&mut self, first: NextStep) {
-        self.attempts.insert(RouteAttempt::Listing, AttemptOutcome::Blocked(first));
+    /// Records that the remedies which free space cannot be listed until the operator takes `step`.
+    fn block_listing(&mut self, step: NextStep) {
+        self.attempts.insert(RouteAttempt::Listing, AttemptOutcome::Blocked(step));
     }
 
-    fn budget_at(&mut self, path: &Path) -> Option<&mut VolumeBudget> {
-        let pool = pool_of(path.ancestors().find(|path| path.exists())?)?;
-        self.budgets.iter_mut().find(|budget| budget.dirs.iter().any(|dir| pool_of(dir) == Some(pool)))
+    fn budget_of_path(&mut self, path: &Path) -> Option<&mut VolumeBudget> {
+        let pool = pool_id_of(path.ancestors().find(|path| path.exists())?)?;
+        self.budgets.iter_mut().find(|budget| budget.dirs.iter().any(|dir| pool_id_of(dir) == Some(pool)))
     }
 }
 
-/// Shows the progress of a trial, and nothing else of it.
-struct ScansOnly<'a>(&'a mut dyn Observer);
+/// Passes on the progress of a trial's scans, and none of its results.
+struct ProgressOnly<'a>(&'a mut dyn Observer);
 
-impl Observer for ScansOnly<'_> {
+impl Observer for ProgressOnly<'_> {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         self.0.follow(handle)
     }
@@ -233,16 +239,16 @@ pub(crate) struct Advisor<'a> {
     host: &'a Host,
     /// The newest scan of the broker. Trial plans read again only what it does not cover.
     scan: Option<Arc<RecoveryPlan>>,
-    observer: ScansOnly<'a>,
+    observer: ProgressOnly<'a>,
     /// Whether it may write to the state dir, for example to save a long list of partitions that a command names.
-    saves_lists: bool,
+    may_write_state: bool,
     /// The options that the last search for a repair compared.
-    pub(crate) repairs: Vec<PartitionRepairs>,
-    /// Whether the caller wants an outline of all steps. Each trial then leaves the summary of its plan in `preview`.
+    pub(crate) repair_options: Vec<PartitionRepairs>,
+    /// Whether the caller wants an outline of all steps. Each trial then leaves a summary in `last_preview`.
     is_outlining: bool,
-    preview: Option<TrialPreview>,
+    last_preview: Option<TrialPreview>,
     /// The repairs that were tried before their turn. It is `None` for one that would do nothing.
-    tried: BTreeMap<RouteRepair, Option<Tried>>,
+    previewed_repairs: BTreeMap<RouteRepair, Option<TriedStep>>,
 }
 
 impl<'a> Advisor<'a> {
@@ -252,9 +258,9 @@ impl<'a> Advisor<'a> {
         scan: Option<Arc<RecoveryPlan>>,
         observer: &'a mut dyn Observer,
     ) -> Self {
-        let mut state_dir = context.settings.state_dir.iter();
-        let saves_lists = context.forbidden().is_none()
-            && state_dir.all(|dir| !host.log_dirs.iter().any(|log_dir| dir.value.starts_with(log_dir)));
+        let is_in_log_dir = |dir: &Path| host.log_dirs.iter().any(|log_dir| dir.starts_with(log_dir));
+        let may_write_state = context.read_only_reason().is_none()
+            && context.settings.state_dir.iter().all(|dir| !is_in_log_dir(&dir.value));
         let mut context = context.clone();
         // The step is another command, which does not inherit `--read-only`.
         if gate::is_read_only_by_flag(&context) {
@@ -264,70 +270,65 @@ impl<'a> Advisor<'a> {
             context,
             host,
             scan,
-            observer: ScansOnly(observer),
-            saves_lists,
-            repairs: Vec::new(),
+            observer: ProgressOnly(observer),
+            may_write_state,
+            repair_options: Vec::new(),
             is_outlining: false,
-            preview: None,
-            tried: BTreeMap::new(),
+            last_preview: None,
+            previewed_repairs: BTreeMap::new(),
         }
     }
 
-    fn step(&self, request: Request) -> RequestStep {
-        if self.saves_lists {
-            names::save(&self.context, &request.listed());
+    /// Returns the command of `request`, and saves the list of partitions that it may refer to by name.
+    fn command_for(&self, request: Request) -> StepCommand {
+        if self.may_write_state {
+            names::save_list(&self.context, &request.named_partitions());
         }
-        RequestStep { context: self.context.clone(), request }
+        StepCommand { context: self.context.clone(), request }
     }
 
-    /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
-    fn trial(&mut self, step: &RequestStep) -> Result<Option<RecoveryPlan>, GateRefusal> {
+    /// Returns the plan of `command` if it passes the gate without `--yes-to-all`, or `None` if it changes nothing.
+    fn trial(&mut self, command: &StepCommand) -> Result<Option<RecoveryPlan>, GateRefusal> {
         release_free_memory();
-        self.preview = None;
-        let is_for_gate = matches!(step.request, Request::Recover(_));
-        let earlier = self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate });
-        let mut planner = OfflinePlanner {
-            context: &step.context,
-            host: self.host,
-            purpose: PlanPurpose::Trial,
-            earlier,
-            observer: &mut self.observer,
-        };
-        let Some(draft) = planner.plan(&step.request)?.filter(|draft| has_work(&draft.made.plan)) else {
+        self.last_preview = None;
+        // Only the gate sees this plan, so a recovery can reuse the scan without listing the partitions again.
+        let is_for_gate = matches!(command.request, Request::Recover(_));
+        let mut planner = OfflinePlanner::for_trial(&command.context, self.host, &mut self.observer);
+        planner.earlier_scan = self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate });
+        let Some(draft) = planner.plan(&command.request)?.filter(|draft| has_work(&draft.draft.plan)) else {
             return Ok(None);
         };
         if self.is_outlining {
-            self.preview = Some(TrialPreview::of_offline(self, &step.context, &draft.made.plan));
+            self.last_preview = Some(TrialPreview::of_offline(self, &command.context, &draft.draft.plan));
         }
-        gate::check_plan(&step.context, self.host, &draft.made.plan, false)?;
-        Ok(Some(draft.made.plan))
+        gate::check_plan(&command.context, self.host, &draft.draft.plan, false)?;
+        Ok(Some(draft.draft.plan))
     }
 
     /// Proposes `request` if it works, and else the step that removes its obstacle. Returns `None` if it does nothing.
     pub(crate) fn propose(&mut self, request: Request, action: &str, code: Option<String>) -> Option<Proposal> {
-        let step = self.step(request);
-        self.propose_step(step, action, code)
+        self.propose_command(self.command_for(request), action, code)
     }
 
-    fn propose_step(&mut self, step: RequestStep, action: &str, code: Option<String>) -> Option<Proposal> {
-        self.try_step(step, action, code).map_or_else(|failure| self.after_failure(failure), Some)
+    fn propose_command(&mut self, command: StepCommand, action: &str, code: Option<String>) -> Option<Proposal> {
+        self.try_command(command, action, code).map_or_else(|failure| self.remove_obstacle(failure), Some)
     }
 
-    /// Returns `step` if it passes the gate, or a variant of it that does.
-    fn try_step(&mut self, step: RequestStep, action: &str, code: Option<String>) -> PreparedStep {
-        match self.trial(&step) {
-            Ok(Some(_)) => Ok(step.propose(action, code)),
+    /// Returns `command` if it passes the gate, or a variant of it that does.
+    fn try_command(&mut self, command: StepCommand, action: &str, code: Option<String>) -> PreparedStep {
+        match self.trial(&command) {
+            Ok(Some(_)) => Ok(command.propose(action, code)),
             Ok(None) => Err(NoPlan::Unavailable),
-            Err(refusal) => self.retry_refused(&step, action, &refusal),
+            Err(refusal) => self.retry_refused(&command, action, &refusal),
         }
     }
 
     /// Returns the step that removes the obstacle of a plan which the operator has asked for.
-    fn after_failure(&mut self, failure: NoPlan) -> Option<Proposal> {
+    fn remove_obstacle(&mut self, failure: NoPlan) -> Option<Proposal> {
         match failure {
-            NoPlan::LacksSpace(shortage, refusal) => {
-                self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom).or(Some((*refusal).into()))
-            }
+            NoPlan::LacksSpace(shortage, refusal) => self
+                .propose_freeing(&shortage.path, shortage.bytes, CleanupSize::WithHeadroom)
+                .or(Some((*refusal).into())),
             NoPlan::Blocked(step) => Some((*step).into()),
             NoPlan::Unavailable | NoPlan::FreesTooLittle(_) => None,
         }
@@ -336,28 +337,31 @@ impl<'a> Advisor<'a> {
     /// Returns the first step of the route for `report`, and on request the outline of all its steps.
     pub(crate) fn first_step(&mut self, report: &HostReport, request: Option<OutlineRequest>) -> Proposal {
         self.is_outlining = request.is_some();
-        let OutlineRequest { spared, keeps_unknown_files, startup_bytes } = request.unwrap_or_default();
-        let startup = self.host.startup();
+        let OutlineRequest { spared_topics, keeps_unknown_files, startup_bytes } = request.unwrap_or_default();
+        let startup = self.host.startup_facts();
         let is_scanned = self.scan.is_some();
         // A startup may have to be stopped at once, so its step waits for no sample of the volumes.
         let mut budgets =
             if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
         for budget in &mut budgets {
-            budget.cleaner =
-                report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |need| need.wanted);
+            budget.cleaner_shortfall = report
+                .cleaner_needs
+                .iter()
+                .find(|need| budget.has_dir(&need.dir))
+                .map_or(0, |need| need.bytes_with_margin);
         }
-        let choose = |space: SpaceOptions<'_>, has_repair_needs| {
+        let choose = |space: SpaceContext<'_>, has_repair_needs| {
             route::choose(RouteFacts { report, is_scanned, has_repair_needs, space })
         };
-        let found = Situation { facts: &startup, report };
-        let choices = RouteChoices { spared, keeps_unknown_files, pending: self.unmet_limits(report) };
-        let mut known = RouteKnowledge::new(self.host, budgets, choices);
+        let check = CheckResults { startup: &startup, report };
+        let choices = RouteChoices { spared_topics, keeps_unknown_files, pending_limits: self.unmet_limits(report) };
+        let mut inputs = RouteInputs::new(self.host, budgets, choices);
         let voters = &startup.config.controllers;
-        known.broker.lacks_voters = voters.iter().any(|voter| voter.is_self)
-            && voters.iter().any(|voter| !voter.is_self && voter.refused.is_some());
-        let (first, mut proposal) = self.follow(&mut known, Some(found), &choose);
+        inputs.broker.lacks_voters = voters.iter().any(|voter| voter.is_self)
+            && voters.iter().any(|voter| !voter.is_self && voter.connect_error.is_some());
+        let (first, mut proposal) = self.find_step(&mut inputs, Some(check), &choose);
         if self.is_outlining {
-            let outliner = Outliner { advisor: self, known, found, startup_bytes };
+            let outliner = Outliner { advisor: self, inputs, check, startup_bytes };
             let outline = match first {
                 Some(first) => outliner.outline(&first, &mut proposal, &choose),
                 None => outliner.without_steps(),
@@ -368,135 +372,145 @@ impl<'a> Advisor<'a> {
     }
 
     /// Returns the first step that frees `bytes` on the volume of `path`, or `None` if no log dir is on it.
-    fn make_room(&mut self, path: &Path, bytes: u64, size: Size) -> Option<Proposal> {
-        let pool = pool_of(path)?;
-        let dir = self.host.log_dirs.iter().find(|dir| pool_of(dir) == Some(pool))?;
+    fn propose_freeing(&mut self, path: &Path, bytes: u64, size: CleanupSize) -> Option<Proposal> {
+        let pool = pool_id_of(path)?;
+        let dir = self.host.log_dirs.iter().find(|dir| pool_id_of(dir) == Some(pool))?;
         let goal = VolumeGoal { dir: dir.clone(), bytes, topic: None };
-        let mut known =
-            RouteKnowledge::new(self.host, budgets(self.host, &self.host.startup()), RouteChoices::default());
-        Some(self.follow(&mut known, None, &|space, _| route::choose_free_space(space, goal.clone(), size)).1)
+        let budgets = budgets(self.host, &self.host.startup_facts());
+        let mut inputs = RouteInputs::new(self.host, budgets, RouteChoices::default());
+        let (_, proposal) =
+            self.find_step(&mut inputs, None, &|space, _| route::choose_free_space(space, goal.clone(), size));
+        Some(proposal)
     }
 
     /// Chooses a route until its next step has a plan, or needs none. Each round reads a missing fact or records a
     /// failed plan, so the next choice differs.
     ///
     /// It also returns the route's first step. That is `None` if the proposal is only advice about capacity.
-    fn follow(
+    fn find_step(
         &mut self,
-        known: &mut RouteKnowledge,
-        found: Option<Situation<'_>>,
+        inputs: &mut RouteInputs,
+        check: Option<CheckResults<'_>>,
         choose: &Chooser<'_>,
     ) -> (Option<RouteStep>, Proposal) {
         for _ in 0..MAX_ROUNDS {
-            let route = known.choose(choose);
+            let route = inputs.choose(choose);
             let Some(step) = route.next_step() else {
-                match route.unread {
-                    Some(fact) => self.read(fact, found, known),
+                match route.unread_fact {
+                    Some(fact) => self.read_fact(fact, check, inputs),
                     None => return (None, Proposal::NOTHING),
                 }
                 continue;
             };
-            match self.prepare(step, found, known) {
+            match self.prepare_step(step, check, inputs) {
                 Ok(proposal) => {
-                    let proposal = Proposal { planned: route.planned, ..self.naming_this_broker(proposal) };
+                    let proposal = Proposal { purpose: route.purpose, ..self.with_run_options(proposal) };
                     return (route.steps.first().cloned(), proposal);
                 }
-                Err(failure) => note_failure(known, step, failure),
+                Err(failure) => note_failure(inputs, step, failure),
             }
         }
-        tracing::warn!(target: "plan", attempts = ?known.attempts.keys(), "found no step that can be planned");
+        tracing::warn!(target: "plan", attempts = ?inputs.attempts.keys(), "found no step that can be planned");
         (None, NextStep::from(StepKind::CheckAgain { has_cause: false }).into())
     }
 
     /// Gives the commands that a step mentions the options of this run, unless it has its own.
-    fn naming_this_broker(&self, mut proposal: Proposal) -> Proposal {
-        if proposal.shown.options == NextStep::NOTHING.options {
-            proposal.shown.options = repeated_options(&self.context);
+    fn with_run_options(&self, mut proposal: Proposal) -> Proposal {
+        if proposal.next_step.options == NextStep::NOTHING.options {
+            proposal.next_step.options = repeated_options(&self.context);
         }
         proposal
     }
 
     /// Turns one step of the route into a proposal, with a trial if the step is a plan.
-    fn prepare(&mut self, step: &RouteStep, found: Option<Situation<'_>>, known: &RouteKnowledge) -> PreparedStep {
+    fn prepare_step(
+        &mut self,
+        step: &RouteStep,
+        check: Option<CheckResults<'_>>,
+        inputs: &RouteInputs,
+    ) -> PreparedStep {
         match step {
             RouteStep::Manual(step) => Ok(step.clone().into()),
-            RouteStep::Repair(repair) => self.prepare_repair(*repair, found.ok_or(NoPlan::Unavailable)?),
-            RouteStep::Relieve(change) => {
-                let list = known.lists.iter().flatten().find(|list| list.dir == change.dir);
-                self.prepare_change(change, list, &known.budgets)
+            RouteStep::Repair(repair) => self.prepare_repair(*repair, check.ok_or(NoPlan::Unavailable)?),
+            RouteStep::ChangeCluster(change) => {
+                let list = inputs.remedy_lists.iter().flatten().find(|list| list.dir == change.dir);
+                self.prepare_change(change, list, &inputs.budgets)
             }
             RouteStep::SlowProducers { bytes_per_s, .. } => self.prepare_quota(*bytes_per_s),
             RouteStep::SendLimits(limits) => self.prepare_limits(limits),
             RouteStep::LiftQuota => self.prepare_end_of_quota(),
-            RouteStep::Cleanup(volumes) => {
-                self.for_cleanups(known.cleanups.as_ref(), |advisor| advisor.prepare_cleanup(volumes, &known.budgets))
-            }
-            RouteStep::NameTopic { dir, needed, topic } => {
-                self.for_cleanups(known.cleanups.as_ref(), |advisor| advisor.prepare_named_topic(dir, *needed, topic))
-            }
+            RouteStep::Cleanup(volumes) => self.with_cleanup_host(inputs.cleanups.as_ref(), |advisor| {
+                advisor.prepare_cleanup(volumes, &inputs.budgets)
+            }),
+            RouteStep::AskAboutTopic { dir, needed, topic } => self
+                .with_cleanup_host(inputs.cleanups.as_ref(), |advisor| {
+                    advisor.prepare_named_topic(dir, *needed, topic)
+                }),
             RouteStep::AskAboutFiles(question) => Ok(self.ask_about_files(question).into()),
-            RouteStep::AwaitLeaders { dir, needed, partition } => {
-                let cleanup = self.any_cleanup(dir, *needed);
-                Ok(NextStep::from(StepKind::AwaitLeaders { partition: partition.clone(), cleanup }).into())
+            RouteStep::AwaitLeaderDeletion { dir, needed, partition } => {
+                let cleanup = self.any_topic_cleanup(dir, *needed);
+                Ok(NextStep::from(StepKind::AwaitLeaderDeletion { partition: partition.clone(), cleanup }).into())
             }
         }
     }
 
-    /// Reads a `fact` that the route has asked for into `known`.
-    fn read(&mut self, fact: Unread, found: Option<Situation<'_>>, known: &mut RouteKnowledge) {
+    fn read_fact(&mut self, fact: UnreadFact, check: Option<CheckResults<'_>>, inputs: &mut RouteInputs) {
         match fact {
-            Unread::RepairNeeds(repairs) => {
-                known.has_repair_needs = true;
+            UnreadFact::RepairNeeds(repairs) => {
+                inputs.has_repair_needs = true;
                 let untried =
-                    repairs.into_iter().filter(|repair| !known.attempts.contains_key(&RouteAttempt::Repair(*repair)));
+                    repairs.into_iter().filter(|repair| !inputs.attempts.contains_key(&RouteAttempt::Repair(*repair)));
                 for repair in untried.collect::<Vec<_>>() {
-                    if let Some(shortage) = found.and_then(|found| self.shortage_of(repair, found))
-                        && let Some(budget) = known.budget_at(&shortage.path)
+                    if let Some(shortage) = check.and_then(|check| self.shortage_of(repair, check))
+                        && let Some(budget) = inputs.budget_of_path(&shortage.path)
                     {
-                        budget.repairs += shortage.bytes;
-                        known.attempts.insert(RouteAttempt::Repair(repair), AttemptOutcome::LacksSpace);
+                        budget.repair_shortfall += shortage.bytes;
+                        inputs.attempts.insert(RouteAttempt::Repair(repair), AttemptOutcome::LacksSpace);
                     }
                 }
             }
-            Unread::Cleanups(goals) => match self.read_cleanups(goals, &known.budgets) {
-                Ok(cleanups) => known.cleanups = Some(cleanups),
-                Err(step) => known.block_listing(*step),
+            UnreadFact::Cleanups(goals) => match self.read_cleanups(goals, &inputs.budgets) {
+                Ok(cleanups) => inputs.cleanups = Some(cleanups),
+                Err(step) => inputs.block_listing(*step),
             },
-            Unread::Lists(dirs) => match dirs.iter().map(|dir| remedies(&self.context, self.host, dir)).collect() {
-                Ok(lists) => known.lists = Some(lists),
-                Err(error) => known.block_listing(step_of_error(&error)),
-            },
-            Unread::Cluster => known.cluster = Some(self.ask_cluster(&known.budgets)),
-            Unread::Commits => {
-                let logs = known.lists.iter().flatten().flat_map(|list| &list.deletable);
+            UnreadFact::RemedyLists(dirs) => {
+                match dirs.iter().map(|dir| unranked_remedies(&self.context, self.host, dir)).collect() {
+                    Ok(lists) => inputs.remedy_lists = Some(lists),
+                    Err(error) => inputs.block_listing(step_of_error(&error)),
+                }
+            }
+            UnreadFact::Cluster => inputs.cluster = Some(self.ask_cluster(&inputs.budgets)),
+            UnreadFact::Commits => {
+                let logs = inputs.remedy_lists.iter().flatten().flat_map(|list| &list.deletable);
                 let partitions: Vec<_> = logs.map(|log| log.topic_partition.clone()).collect();
                 let (commits, _) = cost::group_commits_of(&self.context, self.host, &partitions);
-                known.cluster.get_or_insert_default().commits = Some(commits);
+                inputs.cluster.get_or_insert_default().commits = Some(commits);
             }
-            Unread::OtherWrites(topic) => {
-                let rate =
-                    of_host::ask(&self.context, self.host, async |client| of_host::other_writes(client, &topic).await);
-                known.cluster.get_or_insert_default().other_writes = Some(rate.unwrap_or(0));
+            UnreadFact::OtherTopicsRate(topic) => {
+                let rate = of_host::ask_cluster(&self.context, self.host, async |client| {
+                    of_host::max_other_write_rate(client, &topic).await
+                });
+                inputs.cluster.get_or_insert_default().other_topics_rate = Some(rate.unwrap_or(0));
             }
         }
     }
 
     /// Returns what to do after `request` was refused: another repair, a later plan to undo first, a variant that
     /// passes the gate, or else the advice of the refusal itself.
-    pub(crate) fn after_refusal(&mut self, request: &Request, refusal: &GateRefusal) -> Proposal {
+    pub(crate) fn propose_after_refusal(&mut self, request: &Request, refusal: &GateRefusal) -> Proposal {
         // Nothing that krescue can do overrides the operator or the host's policy.
         if matches!(refusal.error.code, ErrorCode::NotConfirmed | ErrorCode::NoTerminal | ErrorCode::ReadOnly) {
-            return Proposal::outside(&refusal.error);
+            return Proposal::from_error(&refusal.error);
         }
-        let found = match request {
+        let alternative = match request {
             Request::Salvage(partition, _) if refusal.shortage.is_none() => {
                 let recovery = RecoverRequest { partitions: vec![partition.clone()], ..RecoverRequest::default() };
                 // A recovery without a decision leaves the damage where it is.
-                let decides = |step: &RequestStep| match &step.request {
+                let repairs_damage = |command: &StepCommand| match &command.request {
                     Request::Recover(recovery) => !recovery.decisions.is_empty(),
                     other => matches!(other, Request::Salvage(..)) && other != request,
                 };
-                self.repair(recovery).filter(|proposal| proposal.step.as_ref().is_some_and(decides))
+                self.propose_repair(recovery).filter(|proposal| proposal.command.as_ref().is_some_and(repairs_damage))
             }
             Request::Undo(plan) if refusal.error.code == ErrorCode::CannotUndo => first_to_undo(&self.context, plan)
                 .and_then(|first| {
@@ -504,137 +518,144 @@ impl<'a> Advisor<'a> {
                     self.propose(Request::Undo(short_hash(&first).to_owned()), "undo the later plan first", code)
                 }),
             Request::Metadata(_, sources) if *sources == MetadataInputs::default() => {
-                let better = recommended_request(&self.context, self.host).ok();
-                let request = better.filter(|better| better != request);
-                let found = request.and_then(|request| self.propose(request, "repair the metadata log", None));
-                found.filter(|proposal| proposal.step.is_some())
+                let recommended = recommended_request(&self.context, self.host).ok().filter(|other| other != request);
+                let proposal = recommended.and_then(|other| self.propose(other, "repair the metadata log", None));
+                proposal.filter(|proposal| proposal.command.is_some())
             }
-            _ => self.instead_of_cleanup(request).or_else(|| self.same_plan(request, refusal)),
+            _ => self.instead_of_cleanup(request).or_else(|| self.retry_same_request(request, refusal)),
         };
-        found.unwrap_or_else(|| Proposal::outside(&refusal.error))
+        alternative.unwrap_or_else(|| Proposal::from_error(&refusal.error))
     }
 
     /// Returns another way to apply the refused `request`, or the step that makes room for it.
-    fn same_plan(&mut self, request: &Request, refusal: &GateRefusal) -> Option<Proposal> {
-        let step = self.step(request.clone());
-        let failure = match self.retry_refused(&step, "apply the same plan", refusal) {
+    fn retry_same_request(&mut self, request: &Request, refusal: &GateRefusal) -> Option<Proposal> {
+        let command = self.command_for(request.clone());
+        let failure = match self.retry_refused(&command, "apply the same plan", refusal) {
             Ok(proposal) => return Some(proposal),
             Err(failure) => failure,
         };
         let (Request::Undo(_), NoPlan::LacksSpace(shortage, _)) = (request, &failure) else {
-            return self.after_failure(failure);
+            return self.remove_obstacle(failure);
         };
         // Deleting records to restore others gains nothing, and can make the undo impossible.
-        let deletes =
-            |step: &RequestStep| matches!(&step.request, Request::Cleanup(cleanup) if !cleanup.choices.is_lossless);
-        if let Some(room) = self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom)
-            && !room.step.as_ref().is_some_and(deletes)
+        let is_lossy = |request: &Request| matches!(request, Request::Cleanup(cleanup) if !cleanup.choices.is_lossless);
+        if let Some(freeing) = self.propose_freeing(&shortage.path, shortage.bytes, CleanupSize::WithHeadroom)
+            && !freeing.command.as_ref().is_some_and(|command| is_lossy(&command.request))
         {
-            return Some(room);
+            return Some(freeing);
         }
-        let undo = request.command_line(&step.context);
-        let step = StepKind::MakeRoomForUndo { path: shortage.path.clone(), missing: shortage.bytes, undo };
-        Some(NextStep::from(step).with_code(refusal.error.code.name()).into())
+        let undo = request.command_line(&command.context);
+        let kind = StepKind::MakeRoomForUndo { path: shortage.path.clone(), missing: shortage.bytes, undo };
+        Some(NextStep::from(kind).with_code(refusal.error.code.name()).into())
     }
 
     /// Returns the step that frees the amount of a refused cleanup while the broker runs, or with less loss.
     fn instead_of_cleanup(&mut self, refused: &Request) -> Option<Proposal> {
-        if let Some(list) = remedies_for(&self.context, self.host, refused) {
-            return Some(self.after_list(&list));
+        if let Some(list) = remedies_for_request(&self.context, self.host, refused) {
+            return Some(self.propose_after_list(&list));
         }
         let Request::Cleanup(request @ CleanupRequest { goal: CleanupGoal::Free(_), .. }) = refused else {
             return None;
         };
-        let read = CleanupInspection::read(&self.context, self.host, request).ok()?;
-        self.with_less_loss(request, &read)
+        let inspection = CleanupInspection::read(&self.context, self.host, request).ok()?;
+        self.propose_less_loss(request, &inspection)
     }
 
     /// Returns the step that frees the requested amount with less loss than `cleanup`, which takes what its flags allow.
     ///
     /// A request loses less if it uses further kinds of remedy, deletes files that are not Kafka's, or takes records
     /// only from the topic that floods the volume. Returns `None` if none of that improves on `cleanup`.
-    pub(crate) fn with_less_loss(&mut self, request: &CleanupRequest, cleanup: &CleanupInspection) -> Option<Proposal> {
+    pub(crate) fn propose_less_loss(
+        &mut self,
+        request: &CleanupRequest,
+        cleanup: &CleanupInspection,
+    ) -> Option<Proposal> {
         let (&CleanupGoal::Free(target), Some(dir)) = (&request.goal, cleanup.dirs().first()) else {
             return None;
         };
         let choices = &request.choices;
         let list = cleanup.list();
         let chosen = &cleanup.selection;
-        // Only the name of a topic can be missing from a request that allows a loss and frees nothing.
+        // A request that allows a loss and still selects nothing must name the topic that may lose records.
         let lacks_topic = chosen.is_empty() && !choices.is_lossless && choices.topic.is_none();
-        if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() || !choices.topics.is_empty() {
+        let may_lose_records = chosen.deletes_records() || lacks_topic;
+        let has_own_choices = !choices.volumes.is_empty() || !choices.topics.is_empty();
+        if !may_lose_records || has_own_choices {
             return None;
         }
-        let best = route::free_space::choose(&list, target, Size::Exact, &Choices::all(true));
+        // `best` may use every kind of remedy, and tries the lossless ones first. If records must be deleted, its
+        // `topic` is the one that has caused the shortage, if there is such a topic.
+        let best =
+            route::free_space::choose_cleanup(&list, target, CleanupSize::Exact, &Choices::with_all_remedies(true));
         if lacks_topic {
             best.choices.topic?;
-            return self.make_room(dir, target, Size::Exact).filter(|proposal| proposal.step.is_some());
+            return self.propose_freeing(dir, target, CleanupSize::Exact).filter(|proposal| proposal.command.is_some());
         }
-        let has_chosen_files = chosen.marked().any(Remedy::is_files);
-        let flood = if choices.topic.is_none() { best.choices.topic.as_ref() } else { None };
-        let budget = &list.others.budget;
-        let takes_from_bystander = chosen.plan.segments.iter().any(|(at, segments)| {
-            let topics = list.logs.get(*at).map(|log| &log.topic_partition.topic).zip(flood);
+        let flooding = if choices.topic.is_none() { best.choices.topic.as_ref() } else { None };
+        let budget = &list.volume.budget;
+        // If no single topic fills the volume, all topics that fill it together may lose records.
+        let shares_blame = |topic: &String| budget.flood_topic().is_none() && budget.growing_topics.contains(topic);
+        let is_bystander = |topic: &String| flooding.is_some_and(|flooding| topic != flooding) && !shares_blame(topic);
+        let takes_from_bystander = chosen.plan.segments.iter().any(|(index, segments)| {
             segments.cost == DeletionCost::Records
-                && topics.is_some_and(|(topic, flood)| {
-                    topic != flood && (budget.topic().is_some() || !budget.growers.contains(topic))
-                })
+                && list.logs.get(*index).is_some_and(|log| is_bystander(&log.topic_partition.topic))
         });
-        let is_better = !best.choices.also.is_subset(&chosen.also())
-            || !best.files.is_empty() && !has_chosen_files
-            || takes_from_bystander;
-        if is_better { self.make_room(dir, target, Size::Exact) } else { None }
+        let misses_remedies = !best.choices.also.is_subset(&chosen.also_kinds());
+        let misses_files = !best.files_to_ask_about.is_empty() && !chosen.marked().any(Remedy::is_files);
+        let is_better = misses_remedies || misses_files || takes_from_bystander;
+        if is_better { self.propose_freeing(dir, target, CleanupSize::Exact) } else { None }
     }
 
-    /// Retries a refused `step` with another state dir, while the broker runs, or without a backup. Returns the first
-    /// variant that passes the gate, or why none does.
-    fn retry_refused(&mut self, step: &RequestStep, action: &str, refusal: &GateRefusal) -> PreparedStep {
+    /// Retries a refused `command` with another state dir, with `--while-running` (`beside_broker`), or without a
+    /// backup. Returns the first variant that passes the gate, or why none does.
+    fn retry_refused(&mut self, command: &StepCommand, action: &str, refusal: &GateRefusal) -> PreparedStep {
         let code = Some(refusal.error.code.name().to_owned());
         if refusal.error.code == ErrorCode::StateDirUnusable
-            && let Some((step, kept)) = step.with_spare_state_dir()
+            && let Some((command, remark)) = command.with_spare_state_dir()
         {
-            match self.try_step(step, &format!("{action}{kept}"), code.clone()) {
+            match self.try_command(command, &format!("{action}{remark}"), code.clone()) {
                 Err(NoPlan::Unavailable) => {}
                 tried => return tried,
             }
         }
-        let outside = step_of_error(&refusal.error);
-        let mut ways = Vec::new();
-        if let Request::Cleanup(request) = &step.request {
+        let advice = step_of_error(&refusal.error);
+        let mut variants = Vec::new();
+        if let Request::Cleanup(request) = &command.request {
             let choices = &request.choices;
-            let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.broker_state.is_running();
-            // Beside a running broker the same request would delete records in place of the moves.
+            let is_one_volume = request.volume_dir.is_some() && choices.volumes.is_empty();
+            let beside_broker = is_one_volume && self.host.broker_state.is_running();
+            // With `--while-running`, the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
-            if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
-                return Err(NoPlan::blocked(outside));
+            if beside_broker && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
+                return Err(NoPlan::blocked(advice));
             }
-            let request = Request::Cleanup(CleanupRequest { beside_broker: offline, ..request.clone() });
-            let beside = RequestStep { context: step.context.clone(), request };
-            ways.extend(offline.then(|| beside.clone()));
-            ways.extend(beside.without_backup());
+            let request = Request::Cleanup(CleanupRequest { beside_broker, ..request.clone() });
+            let retry = StepCommand { context: command.context.clone(), request };
+            variants.extend(beside_broker.then(|| retry.clone()));
+            variants.extend(retry.without_backup());
         } else if refusal.shortage.is_some() {
-            // Giving up the undo loses no record. Freeing space for the backup may.
-            ways.extend(step.without_backup());
+            // Try without a backup first. That only gives up the undo, while making room for a backup may cost records.
+            variants.extend(command.without_backup());
         }
         let mut shortage = refusal.shortage.clone();
-        for way in ways {
-            match self.trial(&way) {
-                Ok(Some(plan)) if follows_decisions(&way, &plan) => return Ok(way.propose(action, code)),
-                Err(GateRefusal { shortage: Some(less), .. }) => shortage = Some(less),
+        for variant in variants {
+            match self.trial(&variant) {
+                Ok(Some(plan)) if follows_decisions(&variant, &plan) => return Ok(variant.propose(action, code)),
+                Err(GateRefusal { shortage: Some(smaller), .. }) => shortage = Some(smaller),
                 _ => {}
             }
         }
         Err(match shortage {
-            Some(shortage) => NoPlan::LacksSpace(shortage, Box::new(outside)),
-            None => NoPlan::blocked(outside),
+            Some(shortage) => NoPlan::LacksSpace(shortage, Box::new(advice)),
+            None => NoPlan::blocked(advice),
         })
     }
 }
 
 /// Returns what a route needs to know about the process and the service of a broker.
-pub(crate) fn broker_of(host: &Host) -> BrokerControl {
-    let served = match &host.broker_state {
-        HostBrokerState::Running { locked, .. } => locked.clone(),
+pub(crate) fn broker_control(host: &Host) -> BrokerControl {
+    let served_dirs = match &host.broker_state {
+        HostBrokerState::Running { locked_dirs, .. } => locked_dirs.clone(),
         HostBrokerState::Down | HostBrokerState::Unknown { .. } => Vec::new(),
     };
     let doubt = if host.broker_state.is_running() { None } else { check_stopped(host).err() };
@@ -642,35 +663,37 @@ pub(crate) fn broker_of(host: &Host) -> BrokerControl {
         is_running: host.broker_state.is_running(),
         is_in_container: host.launch.is_in_container(),
         lacks_voters: false,
+        // The other brokers could not be asked, because they accept no client without this broker's login.
         lacks_login: host.broker_state.is_down()
             && host.login_offer() == LoginOffer::Connection
             && !host.has_cluster_answer(),
+        // A broker that its supervisor keeps starting is inspected as if it were stopped, so a stop must come first.
         must_stop: host.assumes_stop,
-        doubt: doubt.map(|error| step_of_error(&error)),
-        start: service::command_line(host, ServiceAction::Start),
-        stop: service::stop_line(host),
-        hold: service::hold_line(host),
-        served,
+        step_if_maybe_running: doubt.map(|error| step_of_error(&error)),
+        start_command: service::command_line(host, ServiceAction::Start),
+        stop_command: service::stop_line(host),
+        keep_stopped: service::hold_line(host),
+        served_dirs,
     }
 }
 
-/// Records in `known` why `step` has no plan, so that the next route avoids it or first frees the space that it lacks.
-fn note_failure(known: &mut RouteKnowledge, step: &RouteStep, failure: NoPlan) {
+/// Records in `inputs` why `step` has no plan, so that the next route avoids it or first frees the space that it lacks.
+fn note_failure(inputs: &mut RouteInputs, step: &RouteStep, failure: NoPlan) {
     let Some(attempt) = step.attempt() else { return };
-    let is_first_failure = !known.attempts.contains_key(&attempt);
+    let is_first_failure = !inputs.attempts.contains_key(&attempt);
     let outcome = match failure {
         NoPlan::Unavailable => AttemptOutcome::Unavailable,
         NoPlan::Blocked(step) => AttemptOutcome::Blocked(*step),
         NoPlan::FreesTooLittle(obstacle) => AttemptOutcome::FreesTooLittle(obstacle),
-        NoPlan::LacksSpace(shortage, refusal) => match known.budget_at(&shortage.path) {
+        NoPlan::LacksSpace(shortage, refusal) => match inputs.budget_of_path(&shortage.path) {
             Some(budget) if is_first_failure => {
-                budget.repairs += shortage.bytes;
+                budget.repair_shortfall += shortage.bytes;
                 // The volumes that lack space may be others now.
-                known.cleanups = None;
+                inputs.cleanups = None;
                 AttemptOutcome::LacksSpace
             }
             _ => AttemptOutcome::Blocked(*refusal),
         },
     };
-    known.attempts.insert(attempt, outcome);
+    inputs.attempts.insert(attempt, outcome);
 }

@@ -1,18 +1,17 @@
 //! Builds the *outline*: the title, duration and cost of each step back to a serving broker.
 //!
-//! The operator confirms it. The list of steps is a *route*. The steps before the broker's start are previewed with a
-//! *trial*, a plan that is made but not stored. The steps after the start need a running broker, so they are described
-//! without a plan.
+//! The operator confirms it. The list of steps is a *route*, and a `Chooser` picks one from the facts about free space.
+//! The `Advisor` previews each step before the broker's start with a *trial*, a plan that is made but not stored. The
+//! steps after the start need a running broker, so they are described without a plan. A *limit* is a topic's new
+//! retention setting, which is queued until a broker can receive it.
 
 use std::collections::BTreeSet;
 
-use super::repairs::Situation;
-use super::{
-    Advisor, Chooser, MAX_ROUNDS, NoPlan, Proposal, RequestStep, RouteKnowledge, cost, move_text, note_failure,
-};
+use super::repairs::CheckResults;
+use super::{Advisor, Chooser, MAX_ROUNDS, NoPlan, Proposal, RouteInputs, StepCommand, cost, move_text, note_failure};
 use crate::format::quantity::short_list;
 use crate::ops::Context;
-use crate::ops::offline::backups::backup_evidence;
+use crate::ops::offline::backups::measure_backup_fit;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction};
 use crate::plan::loss::LossClaim;
@@ -20,11 +19,11 @@ use crate::plan::preflight::ASSUMED_RATES;
 use crate::plan::{AdminPlan, AdminRequest, Class, PendingLimit, RecoveryPlan};
 use crate::present::cleanup::list;
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::review::brief_backup as backup_line;
+use crate::present::offline::review::brief_backup;
 use crate::present::partition_text::partition_count;
 use crate::present::plan_line::PlanLine;
 use crate::present::review::{PlanReview, ReviewContext};
-use crate::present::route::{first_check_text, kept_effect, limit_settings, limits_title, manual_title};
+use crate::present::route::{immediate_loss_text, kept_time_text, limit_settings_text, limits_title, manual_title};
 use crate::present::text::{bytes, capitalized, plural, rate, sentence};
 use crate::present::volumes::rough_duration;
 use crate::route::next_step::{NextStep, StepKind};
@@ -39,56 +38,57 @@ const START_SECONDS: u64 = 30;
 const STEP_SECONDS: u64 = 5;
 /// A step that takes this many seconds names its time.
 const NOTABLE_SECONDS: u64 = 60;
-const MAX_TOPICS: usize = 2;
+const MAX_TITLE_TOPICS: usize = 2;
 
 /// What the last trial has shown of its plan.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TrialPreview {
     cost: StepCost,
     details: Vec<PlanLine>,
-    /// The line about its backup.
-    backup: Option<PlanLine>,
-    sum: PlanSummary,
+    backup_line: Option<PlanLine>,
+    summary: PlanSummary,
 }
 
 impl TrialPreview {
     pub(super) fn of_offline(advisor: &Advisor<'_>, context: &Context, plan: &RecoveryPlan) -> Self {
-        let cost = cost::of_offline(advisor.host, plan);
-        let room = backup_evidence(context, plan);
-        let review = PlanReview::of_offline(plan, "", &cost.loss).with_backup(&room);
+        let cost = cost::of_offline_plan(advisor.host, plan);
+        let backup_fits = measure_backup_fit(context, plan);
+        let review = PlanReview::of_offline(plan, "", &cost.loss).with_backup_fits(&backup_fits);
         let mut details = review.brief(&ReviewContext::default()).effect;
-        let backup = backup_line(plan, &room);
-        details.retain(|line| Some(line) != backup.as_ref());
-        Self { details, backup, sum: PlanSummary::of(plan), cost }
+        let backup_line = brief_backup(plan, &backup_fits);
+        details.retain(|line| Some(line) != backup_line.as_ref());
+        Self { details, backup_line, summary: PlanSummary::of(plan), cost }
     }
 
-    pub(super) fn leave_backup_open(&mut self) {
-        (self.cost.lacks_backup, self.backup) = (false, None);
+    /// Drops what the trial says about the backup, because the steps before this one change whether it fits.
+    pub(super) fn forget_backup(&mut self) {
+        self.cost.lacks_backup = false;
+        self.backup_line = None;
     }
 
+    /// Previews a change to the running cluster. `is_lasting` means that it is not to be undone after the emergency.
     pub(super) fn of_admin(plan: &AdminPlan, request: &AdminRequest, is_lasting: bool) -> Self {
         let brief = PlanReview::of_admin(plan).brief(&ReviewContext { is_lasting, ..ReviewContext::default() });
-        Self { cost: cost::of_admin(plan, request), details: brief.effect, ..Self::default() }
+        Self { cost: cost::of_admin_plan(plan, request), details: brief.effect, ..Self::default() }
     }
 }
 
 /// The action of a step that has a plan, and what its trial has shown.
 #[derive(Debug, Clone)]
-pub(super) struct Tried {
+pub(super) struct TriedStep {
     pub(super) action: String,
     pub(super) code: Option<String>,
     pub(super) preview: Option<TrialPreview>,
 }
 
-impl Tried {
-    pub(super) fn of(shown: &NextStep, preview: Option<TrialPreview>) -> Self {
-        Self { action: shown.action().unwrap_or_default(), code: shown.code.clone(), preview }
+impl TriedStep {
+    pub(super) fn new(step: &NextStep, preview: Option<TrialPreview>) -> Self {
+        Self { action: step.action().unwrap_or_default(), code: step.code.clone(), preview }
     }
 
-    /// Returns the step with the words of its action.
-    fn step(self, task: OutlineTask) -> OutlineStep {
-        let TrialPreview { cost, details, backup, .. } = self.preview.unwrap_or_default();
-        let mut details: Vec<_> = details.into_iter().chain(backup).map(|line| (line.label, line.text)).collect();
+    fn into_step(self, task: OutlineTask) -> OutlineStep {
+        let TrialPreview { cost, details, backup_line, .. } = self.preview.unwrap_or_default();
+        let mut details: Vec<_> = details.into_iter().chain(backup_line).map(|line| (line.label, line.text)).collect();
         if details.is_empty() {
             details.push(("Does", sentence(&self.action)));
         }
@@ -97,294 +97,302 @@ impl Tried {
     }
 }
 
-/// Builds the outline of one route.
 pub(super) struct Outliner<'r, 'a> {
     pub(super) advisor: &'r mut Advisor<'a>,
-    pub(super) known: RouteKnowledge,
-    pub(super) found: Situation<'r>,
-    /// The bytes that the next startup reads.
+    pub(super) inputs: RouteInputs,
+    pub(super) check: CheckResults<'r>,
     pub(super) startup_bytes: u64,
 }
 
 impl Outliner<'_, '_> {
     /// Returns the outline of the route that begins with `first`, for which the advisor has just made `proposal`.
     ///
-    /// If a later step cannot be planned, that failure is recorded and the route is chosen again. If the new route has
-    /// another first step, the outline ends after `first`.
+    /// The route is chosen again after reading a fact that it lacks, or after a later step has failed to plan. If its
+    /// first step then differs in kind or in method (`attempt`), the outline ends after `first`.
     pub(super) fn outline(mut self, first: &RouteStep, proposal: &mut Proposal, choose: &Chooser<'_>) -> Outline {
-        let mut outline = Outline { spared: self.known.choices.spared.clone(), ..Outline::default() };
-        let head = self.first_step(first, proposal);
-        let mut planned = vec![first.clone()];
-        // It stays open if the later steps cannot be previewed.
-        outline.is_open = true;
+        let mut outline = Outline { spared_topics: self.inputs.choices.spared_topics.clone(), ..Outline::default() };
+        let head = self.describe_first(first, proposal);
+        let mut route_steps = vec![first.clone()];
+        // An open outline may have more steps than it shows. It stays open if the later steps cannot be previewed.
+        outline.is_open_ended = true;
         for _ in 0..MAX_ROUNDS {
-            let route = self.known.choose(choose);
-            if let Some(fact) = route.unread {
-                self.advisor.read(fact, Some(self.found), &mut self.known);
+            let route = self.inputs.choose(choose);
+            if let Some(fact) = route.unread_fact {
+                self.advisor.read_fact(fact, Some(self.check), &mut self.inputs);
                 continue;
             }
-            let Some((again, later)) = route.steps.split_first() else { break };
-            if std::mem::discriminant(again) != std::mem::discriminant(first) || again.attempt() != first.attempt() {
+            let Some((new_first, later)) = route.steps.split_first() else { break };
+            let is_same_kind = std::mem::discriminant(new_first) == std::mem::discriminant(first);
+            if !is_same_kind || new_first.attempt() != first.attempt() {
                 break;
             }
-            match self.later_steps(head.as_ref(), later, &route.steps) {
+            match self.describe_later_steps(head.as_ref(), later, &route.steps) {
                 Ok(steps) => {
-                    outline.steps = steps.into_iter().chain(self.pending_limits(route.later)).collect();
-                    (outline.is_open, planned) = (route.is_open, route.steps);
+                    outline.steps = steps.into_iter().chain(self.describe_queued_limits(route.later_limits)).collect();
+                    outline.is_open_ended = route.is_open_ended;
+                    route_steps = route.steps;
                     break;
                 }
-                Err((step, failure)) => note_failure(&mut self.known, step, failure),
+                Err((step, failure)) => note_failure(&mut self.inputs, step, failure),
             }
         }
         outline.steps.splice(0..0, head);
-        self.finish(outline, &planned)
+        self.finish(outline, &route_steps)
     }
 
     /// Returns the outline of a broker that needs no step.
     pub(super) fn without_steps(self) -> Outline {
-        let steps = Vec::from_iter(self.pending_limits(self.known.choices.pending.clone()));
+        let steps = Vec::from_iter(self.describe_queued_limits(self.inputs.choices.pending_limits.clone()));
         self.finish(Outline { steps, ..Outline::default() }, &[])
     }
 
-    fn pending_limits(&self, limits: Vec<PendingLimit>) -> Option<OutlineStep> {
-        if limits.is_empty() { None } else { self.unplanned(&RouteStep::SendLimits(limits)) }
+    fn describe_queued_limits(&self, limits: Vec<PendingLimit>) -> Option<OutlineStep> {
+        if limits.is_empty() { None } else { self.describe_unplanned(&RouteStep::SendLimits(limits)) }
     }
 
     /// Completes `outline` with the step that lifts a quota, the startup's duration, each volume's usage afterwards,
     /// and the rule of the host's policy that forbids a step, if there is one.
-    fn finish(&self, mut outline: Outline, planned: &[RouteStep]) -> Outline {
-        let mut pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
-        let has_quota = outline.has(OutlineTask::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
-        if has_quota && outline.has(OutlineTask::Limit) && !outline.has(OutlineTask::LiftQuota) {
-            outline.steps.extend(self.unplanned(&RouteStep::LiftQuota));
+    fn finish(&self, mut outline: Outline, route_steps: &[RouteStep]) -> Outline {
+        let mut pressures = self.inputs.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+        let has_quota = outline.has_task(OutlineTask::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
+        // A retention limit makes the quota needless.
+        if has_quota && outline.has_task(OutlineTask::Limit) && !outline.has_task(OutlineTask::LiftQuota) {
+            outline.steps.extend(self.describe_unplanned(&RouteStep::LiftQuota));
         }
-        settle_start_loss(&mut outline);
+        drop_repaired_from_start_loss(&mut outline);
         // Kafka recovers by itself unless a step has done that.
-        if !outline.has(OutlineTask::Recover) && !outline.has(OutlineTask::Check) {
+        if !outline.has_task(OutlineTask::Recover) && !outline.has_task(OutlineTask::Check) {
             for start in outline.steps.iter_mut().filter(|step| step.task == OutlineTask::Start) {
-                start.seconds += self.read_seconds();
+                start.seconds += self.startup_read_seconds();
                 start.effect = time_text(start.seconds);
             }
         }
-        (outline.ends, outline.hints) =
-            self.known.with_space(|space| (route::headings(space, planned), route::hints(space, planned)));
+        self.inputs.with_space(|space| {
+            outline.usage_afterward = route::usage_after_steps(space, route_steps);
+            outline.hints = route::hints(space, route_steps);
+        });
         let policy = &self.advisor.context.settings.policy;
         let mut plans = outline.steps.iter().filter(|step| step.task.is_plan());
-        outline.ban = plans.find_map(|step| policy.forbids_class(step.cost.class));
+        outline.forbidding_rule = plans.find_map(|step| policy.forbids_class(step.cost.class));
         outline
     }
 
     /// Describes the first step from the trial that the advisor has just made for `proposal`.
-    fn first_step(&mut self, step: &RouteStep, proposal: &mut Proposal) -> Option<OutlineStep> {
-        let preview = self.advisor.preview.take();
+    fn describe_first(&mut self, step: &RouteStep, proposal: &mut Proposal) -> Option<OutlineStep> {
+        let preview = self.advisor.last_preview.take();
         if let RouteStep::AskAboutFiles(question) = step {
-            let (shown, request) = self.files(question);
-            proposal.step = request;
-            return Some(shown);
+            let (entry, command) = self.describe_files(question);
+            proposal.command = command;
+            return Some(entry);
         }
-        match &proposal.shown.kind {
-            StepKind::Plan(_) => Some(self.planned(step, Tried::of(&proposal.shown, preview))),
-            _ => self.manual(&proposal.shown),
+        match &proposal.next_step.kind {
+            StepKind::Plan(_) => Some(self.describe_planned(step, TriedStep::new(&proposal.next_step, preview))),
+            _ => self.describe_manual(&proposal.next_step),
         }
     }
 
     /// Previews the steps after `head`, with consecutive moves as one step. The error names a step that has no plan.
-    fn later_steps<'s>(
+    fn describe_later_steps<'s>(
         &mut self,
         head: Option<&OutlineStep>,
         later: &'s [RouteStep],
-        all: &[RouteStep],
+        route_steps: &[RouteStep],
     ) -> Result<Vec<OutlineStep>, (&'s RouteStep, NoPlan)> {
         let mut is_after_start = head.is_some_and(|step| step.task == OutlineTask::Start);
+        let is_move = |step: &RouteStep| step.move_while_running().is_some();
         let mut steps = Vec::new();
-        for group in later.chunk_by(|a, b| a.move_while_running().and(b.move_while_running()).is_some()) {
+        for group in later.chunk_by(|a, b| is_move(a) && is_move(b)) {
             let Some(step) = group.first() else { continue };
-            if step.move_while_running().is_some() {
-                steps.push(self.later_moves(group, all));
+            if is_move(step) {
+                steps.push(self.describe_moves(group, route_steps));
                 continue;
             }
-            let shown =
-                if is_after_start { self.unplanned(step) } else { self.later(step).map_err(|error| (step, error))? };
-            is_after_start |= shown.as_ref().is_some_and(|step| step.task == OutlineTask::Start);
-            steps.extend(shown);
+            let entry = if is_after_start {
+                self.describe_unplanned(step)
+            } else {
+                self.try_later_step(step).map_err(|error| (step, error))?
+            };
+            is_after_start |= entry.as_ref().is_some_and(|step| step.task == OutlineTask::Start);
+            steps.extend(entry);
         }
         Ok(steps)
     }
 
-    /// Returns one step for a `group` of moves. Their destinations may have room only after the other steps of `all`.
-    fn later_moves(&self, group: &[RouteStep], all: &[RouteStep]) -> OutlineStep {
-        let remedies: Vec<&Remedy> = group.iter().filter_map(RouteStep::move_while_running).collect();
-        let ends = self.known.with_space(|space| route::headings(space, all));
+    /// Returns one step for several `moves`. Their destinations may have room only after the other `route_steps`.
+    fn describe_moves(&self, moves: &[RouteStep], route_steps: &[RouteStep]) -> OutlineStep {
+        let remedies: Vec<&Remedy> = moves.iter().filter_map(RouteStep::move_while_running).collect();
+        let final_usages = self.inputs.with_space(|space| route::usage_after_steps(space, route_steps));
         OutlineStep {
-            effect: move_text::brief_at_end(&remedies, &self.known.budgets, &ends),
-            seconds: group.iter().map(RouteStep::seconds).sum(),
+            effect: move_text::brief_at_end(&remedies, &self.inputs.budgets, &final_usages),
+            seconds: moves.iter().map(RouteStep::expected_seconds).sum(),
             details: remedies.iter().map(|remedy| ("Does", sentence(&list::remedy_title(remedy)))).collect(),
             ..OutlineStep::new(OutlineTask::Move, move_title(&remedies))
         }
     }
 
     /// Tries a step on the host as it is now. The steps before it have not made room for it yet.
-    fn later(&mut self, step: &RouteStep) -> Result<Option<OutlineStep>, NoPlan> {
-        self.advisor.preview = None;
+    fn try_later_step(&mut self, step: &RouteStep) -> Result<Option<OutlineStep>, NoPlan> {
+        self.advisor.last_preview = None;
         let tried = match step {
-            RouteStep::AskAboutFiles(question) => return Ok(Some(self.files(question).0)),
-            RouteStep::SendLimits(_) => return Ok(self.unplanned(step)),
-            // Its plan would scan the broker, and the report has all that it accepts.
+            RouteStep::AskAboutFiles(question) => return Ok(Some(self.describe_files(question).0)),
+            RouteStep::SendLimits(_) => return Ok(self.describe_unplanned(step)),
+            // This step gets no trial, which would scan the broker. The check's report already lists the losses.
             RouteStep::Repair(RouteRepair::AcceptLoss) => {
-                Tried { action: "accept the loss that has happened".to_owned(), code: None, preview: None }
+                TriedStep { action: "accept the loss that has happened".to_owned(), code: None, preview: None }
             }
-            RouteStep::Repair(repair) => self.advisor.preview_repair(*repair, self.found)?,
+            RouteStep::Repair(repair) => self.advisor.preview_repair(*repair, self.check)?,
             _ => {
-                let shown = self.advisor.prepare(step, Some(self.found), &self.known)?.shown;
-                if !matches!(shown.kind, StepKind::Plan(_)) {
-                    return Ok(self.manual(&shown));
+                let next_step = self.advisor.prepare_step(step, Some(self.check), &self.inputs)?.next_step;
+                if !matches!(next_step.kind, StepKind::Plan(_)) {
+                    return Ok(self.describe_manual(&next_step));
                 }
-                Tried::of(&shown, self.advisor.preview.take())
+                TriedStep::new(&next_step, self.advisor.last_preview.take())
             }
         };
-        Ok(Some(self.planned(step, tried)))
+        Ok(Some(self.describe_planned(step, tried)))
     }
 
     /// Describes a step that has a trial plan, with the title, duration and cost that fit its kind.
-    fn planned(&self, step: &RouteStep, tried: Tried) -> OutlineStep {
-        let sum = tried.preview.as_ref().map_or_default(|preview| preview.sum);
+    fn describe_planned(&self, step: &RouteStep, tried: TriedStep) -> OutlineStep {
+        let summary = tried.preview.as_ref().map_or_default(|preview| preview.summary);
         match step {
-            RouteStep::Cleanup(volumes) => self.cleanup(volumes, sum, tried.step(OutlineTask::Cleanup)),
+            RouteStep::Cleanup(volumes) => self.describe_cleanup(volumes, summary, tried),
             RouteStep::Repair(RouteRepair::AcceptLoss) => OutlineStep {
-                cost: cost::of_acceptance(&self.found.report.loss),
-                ..tried.step(OutlineTask::AcceptLoss)
+                cost: cost::of_acceptance(&self.check.report.loss),
+                ..tried.into_step(OutlineTask::AcceptLoss)
             },
-            RouteStep::Repair(RouteRepair::Fix) => tried.step(OutlineTask::Fix),
-            RouteStep::Repair(RouteRepair::Recover | RouteRepair::SkipRecovery | RouteRepair::RecoverFaster) => {
-                let mut shown = tried.step(OutlineTask::Recover);
-                shown.seconds += copy_seconds(sum.quarantine_bytes);
-                if sum.changed > 0 {
-                    shown.effect = format!("changes {}", plural(sum.changed, "partition", "partitions"));
+            RouteStep::Repair(RouteRepair::Fix) => tried.into_step(OutlineTask::Fix),
+            RouteStep::Repair(RouteRepair::Recover | RouteRepair::RecoverAfterKills | RouteRepair::RecoverFaster) => {
+                let mut entry = tried.into_step(OutlineTask::Recover);
+                entry.seconds += copy_seconds(summary.quarantine_bytes);
+                if summary.changed_partitions > 0 {
+                    entry.effect = format!("changes {}", plural(summary.changed_partitions, "partition", "partitions"));
                 }
-                shown
+                entry
             }
-            _ => match self.unplanned(step) {
-                Some(words) if tried.preview.is_none() => words,
-                // `words` is the step as described without its plan. For a retention limit it has an upper bound of the
-                // loss, which is kept because the plan only estimates that.
-                Some(words) if words.cost.limits.iter().any(PendingLimit::deletes_records) => {
-                    OutlineStep { code: tried.code, ..words }
+            _ => match self.describe_unplanned(step) {
+                Some(unplanned) if tried.preview.is_none() => unplanned,
+                // A retention limit keeps its upper bound of the loss, because the plan only estimates that.
+                Some(unplanned) if unplanned.cost.limits.iter().any(PendingLimit::deletes_records) => {
+                    OutlineStep { code: tried.code, ..unplanned }
                 }
-                Some(words) => {
-                    let OutlineStep { code, cost, details, .. } = tried.step(words.task);
-                    // The limits of the step say whether the operator has chosen them.
-                    let cost = StepCost { limits: words.cost.limits.clone(), quota: words.cost.quota, ..cost };
-                    OutlineStep { code, cost, details, ..words }
+                Some(unplanned) => {
+                    let OutlineStep { code, cost, details, .. } = tried.into_step(unplanned.task);
+                    // The trial marks all limits as krescue's choice. The step knows which the operator chose.
+                    let cost = StepCost { limits: unplanned.cost.limits.clone(), quota: unplanned.cost.quota, ..cost };
+                    OutlineStep { code, cost, details, ..unplanned }
                 }
-                None => tried.step(OutlineTask::Repair),
+                None => tried.into_step(OutlineTask::Repair),
             },
         }
     }
 
-    /// Gives `shown` the title and the duration of a cleanup, by what it deletes, compacts or moves.
-    fn cleanup(&self, volumes: &[VolumeCleanup], sum: PlanSummary, mut shown: OutlineStep) -> OutlineStep {
-        let lost = shown.cost.lost().map(topic_of);
-        let topics = short_list(lost.collect::<BTreeSet<_>>(), MAX_TOPICS);
-        let newest = volumes.iter().filter_map(|volume| volume.deleted.newest).max();
-        let age = newest.and_then(|at| u64::try_from((self.advisor.context.now.0 - at.0) / 1000).ok());
+    /// Describes a cleanup. Its title and duration depend on what it deletes, compacts or moves.
+    fn describe_cleanup(&self, volumes: &[VolumeCleanup], summary: PlanSummary, tried: TriedStep) -> OutlineStep {
+        let mut entry = tried.into_step(OutlineTask::Cleanup);
+        let losses = entry.cost.data_losses().map(topic_of);
+        let losing_topics = short_list(losses.collect::<BTreeSet<_>>(), MAX_TITLE_TOPICS);
+        let newest = volumes.iter().filter_map(|volume| volume.deleted.newest_record_at).max();
+        let age_seconds = newest.and_then(|at| u64::try_from((self.advisor.context.now.0 - at.0) / 1000).ok());
         let moves: Vec<&Remedy> = volumes.iter().flat_map(VolumeCleanup::moves).collect();
-        shown.seconds += copy_seconds(sum.moved_bytes + sum.quarantine_bytes);
-        shown.effect = format!("frees {}", bytes(sum.freed_bytes));
+        entry.seconds += copy_seconds(summary.moved_bytes + summary.quarantine_bytes);
+        entry.effect = format!("frees {}", bytes(summary.freed_bytes));
         let remedies = volumes.iter().flat_map(|volume| volume.selection.marked());
         let compacted: Vec<&Remedy> = remedies.filter(|remedy| remedy.is_compaction()).collect();
-        shown.seconds += compacted.iter().copied().map(compaction_seconds).sum::<u64>();
-        shown.title = if topics.is_empty() && moves.is_empty() && !compacted.is_empty() {
+        entry.seconds += compacted.iter().copied().map(compaction_seconds).sum::<u64>();
+        entry.title = if losing_topics.is_empty() && moves.is_empty() && !compacted.is_empty() {
             let topics: BTreeSet<&str> = compacted.iter().filter_map(|remedy| remedy.topic()).collect();
-            format!("Compact {}, as Kafka would", short_list(topics, MAX_TOPICS))
-        } else if topics.is_empty() && moves.is_empty() {
+            format!("Compact {}, as Kafka would", short_list(topics, MAX_TITLE_TOPICS))
+        } else if losing_topics.is_empty() && moves.is_empty() {
             "Delete what Kafka no longer needs".to_owned()
-        } else if topics.is_empty() {
-            shown.effect = move_text::brief(&moves, &self.known.budgets);
+        } else if losing_topics.is_empty() {
+            entry.effect = move_text::brief(&moves, &self.inputs.budgets);
             move_title(&moves)
-        } else if let Some(seconds @ NOTABLE_SECONDS..) = age
-            && volumes.iter().all(|volume| volume.emptied == 0)
+        } else if let Some(seconds @ NOTABLE_SECONDS..) = age_seconds
+            && volumes.iter().all(|volume| volume.emptied_partitions == 0)
         {
-            format!("Delete records of {topics} older than {}", rough_duration(seconds))
+            format!("Delete records of {losing_topics} older than {}", rough_duration(seconds))
         } else {
-            format!("Delete the oldest records of {topics}")
+            format!("Delete the oldest records of {losing_topics}")
         };
-        if !moves.is_empty() && !topics.is_empty() {
-            shown.title = format!("{}, and move {}", shown.title, partition_count(moves.len()));
+        if !moves.is_empty() && !losing_topics.is_empty() {
+            entry.title = format!("{}, and move {}", entry.title, partition_count(moves.len()));
         }
-        shown
+        entry
     }
 
-    /// Returns the step about files that are not Kafka's, and its request if krescue knows what they are.
-    fn files(&mut self, question: &FilesQuestion) -> (OutlineStep, Option<RequestStep>) {
+    /// Returns the step about files that are not Kafka's, and its command if krescue knows what they are.
+    fn describe_files(&mut self, question: &FilesQuestion) -> (OutlineStep, Option<StepCommand>) {
         let files = &question.files;
         let step = self.advisor.ask_about_files(question);
-        let request = self.advisor.try_files(question);
-        let preview = self.advisor.preview.take();
-        let tried = Tried { action: list::remedy_title(files), code: step.code.clone(), preview };
-        let shown = match request {
-            Some(_) => tried.step(OutlineTask::DeleteFiles),
-            None => outside(&step),
+        let command = self.advisor.try_file_deletion(question);
+        let preview = self.advisor.last_preview.take();
+        let tried = TriedStep { action: list::remedy_title(files), code: step.code.clone(), preview };
+        let entry = match command {
+            Some(_) => tried.into_step(OutlineTask::DeleteFiles),
+            None => describe_outside(&step),
         };
-        (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..shown }, request)
+        (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..entry }, command)
     }
 
-    /// Returns a change to the running cluster as it is known without its plan.
-    fn unplanned(&self, step: &RouteStep) -> Option<OutlineStep> {
+    /// Describes a manual step or a change to the running cluster without making its plan. Other steps get `None`.
+    fn describe_unplanned(&self, step: &RouteStep) -> Option<OutlineStep> {
         let (task, action, effect) = match step {
-            RouteStep::Manual(step) => return self.manual(step),
+            RouteStep::Manual(step) => return self.describe_manual(step),
             RouteStep::SendLimits(limits) => (OutlineTask::Limit, limits_title(limits), String::new()),
-            RouteStep::SlowProducers { bytes_per_s, lowest, .. } => {
+            RouteStep::SlowProducers { bytes_per_s, min_bytes_per_s, .. } => {
                 let action = format!("slow each producer to {}", rate(*bytes_per_s));
-                (OutlineTask::Quota, action, format!("never below {}", rate(*lowest)))
+                (OutlineTask::Quota, action, format!("never below {}", rate(*min_bytes_per_s)))
             }
             RouteStep::LiftQuota => (OutlineTask::LiftQuota, "lift the quota".to_owned(), String::new()),
-            RouteStep::Relieve(ClusterChange { remedy, .. }) => self.describe_remedy(remedy),
+            RouteStep::ChangeCluster(ClusterChange { remedy, .. }) => self.describe_remedy(remedy),
             _ => return None,
         };
-        let mut shown = OutlineStep { effect, ..Tried { action, code: None, preview: None }.step(task) };
-        if let RouteStep::SlowProducers { bytes_per_s, lowest, .. } = step {
-            shown.cost.quota = Some(QuotaRange { rate: *bytes_per_s, lowest: *lowest });
+        let mut entry = OutlineStep { effect, ..TriedStep { action, code: None, preview: None }.into_step(task) };
+        if let RouteStep::SlowProducers { bytes_per_s, min_bytes_per_s, .. } = step {
+            entry.cost.quota = Some(QuotaRange { rate: *bytes_per_s, lowest: *min_bytes_per_s });
         }
         let limits = step.limits();
         if !limits.is_empty() {
-            self.count_limits(limits, &mut shown);
+            self.add_cost_of_limits(limits, &mut entry);
         }
-        if let RouteStep::Relieve(ClusterChange { remedy, .. }) = step
+        if let RouteStep::ChangeCluster(ClusterChange { remedy, .. }) = step
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
         {
-            shown.code = Some(NextStep::OTHER_FILES.to_owned());
+            entry.code = Some(NextStep::OTHER_FILES.to_owned());
             if task == OutlineTask::DeleteFiles {
-                shown.cost.files = names.iter().map(|name| dir.join(name)).collect();
+                entry.cost.deleted_files = names.iter().map(|name| dir.join(name)).collect();
             }
         }
-        let delay = self.known.budgets.iter().map(VolumeBudget::retention_delay_s).max();
-        shown.seconds = match step {
+        let delay = self.inputs.budgets.iter().map(VolumeBudget::retention_delay_s).max();
+        entry.seconds = match step {
             RouteStep::SendLimits(_) => delay.unwrap_or(0),
-            _ => step.seconds(),
+            _ => step.expected_seconds(),
         };
-        Some(shown)
+        Some(entry)
     }
 
     /// Adds what `limits` delete at once, and how much their topics keep afterwards.
-    fn count_limits(&self, limits: Vec<PendingLimit>, shown: &mut OutlineStep) {
-        shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
-        shown.cost = cost::bound_of_limits(&self.advisor.context, self.advisor.host, limits);
-        for limit in &shown.cost.limits {
+    fn add_cost_of_limits(&self, limits: Vec<PendingLimit>, entry: &mut OutlineStep) {
+        entry.details.extend(limits.iter().map(|limit| ("Sets", limit_settings_text(limit))));
+        entry.cost = cost::upper_bound_of_limits(&self.advisor.context, self.advisor.host, limits);
+        for limit in &entry.cost.limits {
             let Some(size) = limit.value("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok()) else {
                 continue;
             };
-            let pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+            let pressures = self.inputs.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
             let seconds = pressures.filter_map(|pressure| pressure.projection.seconds_in(&limit.topic, size)).min();
-            shown.cost.kept_seconds.extend(seconds.map(|seconds| (limit.topic.clone(), seconds)));
+            entry.cost.kept_seconds.extend(seconds.map(|seconds| (limit.topic.clone(), seconds)));
         }
-        shown.details.extend(first_check_text(shown).map(|text| ("Deletes", text)));
-        if let Some(effect) = kept_effect(shown) {
-            shown.effect = effect;
+        entry.details.extend(immediate_loss_text(entry).map(|text| ("Deletes", text)));
+        if let Some(effect) = kept_time_text(entry) {
+            entry.effect = effect;
         }
     }
 
+    /// Returns the task, action and effect of `remedy`. A `Fit` shortens the large topics' retention by the same share.
     fn describe_remedy(&self, remedy: &Remedy) -> (OutlineTask, String, String) {
-        let frees = format!("frees {}", list::remedy_frees(remedy));
+        let frees = format!("frees {}", list::remedy_freed_text(remedy));
         let title = list::remedy_title(remedy);
         match &remedy.action {
             RemedyAction::Retention(limit) => {
@@ -392,7 +400,7 @@ impl Outliner<'_, '_> {
                 (OutlineTask::Limit, title, String::new())
             }
             RemedyAction::Fit(_) => (OutlineTask::Limit, title, String::new()),
-            _ if remedy.is_move() => (OutlineTask::Move, title, move_text::brief(&[remedy], &self.known.budgets)),
+            _ if remedy.is_move() => (OutlineTask::Move, title, move_text::brief(&[remedy], &self.inputs.budgets)),
             _ if remedy.may_be_needed() => (OutlineTask::Outside, format!("if it is no longer needed, {title}"), frees),
             _ if remedy.is_outside_kafka() => (OutlineTask::DeleteFiles, title, frees),
             _ => (OutlineTask::Limit, title, frees),
@@ -400,39 +408,39 @@ impl Outliner<'_, '_> {
     }
 
     /// Describes a step that has no plan, such as the start of the broker. Returns `None` if it has no text.
-    fn manual(&self, step: &NextStep) -> Option<OutlineStep> {
-        let step = &self.advisor.naming_this_broker(step.clone().into()).shown;
+    fn describe_manual(&self, step: &NextStep) -> Option<OutlineStep> {
+        let step = &self.advisor.with_run_options(step.clone().into()).next_step;
         step.text()?;
-        let mut shown = OutlineStep { task: OutlineTask::of_manual(step), ..outside(step) };
-        match shown.task {
+        let mut entry = OutlineStep { task: OutlineTask::of_manual(step), ..describe_outside(step) };
+        match entry.task {
             OutlineTask::Start => {
-                shown.cost = cost::of_start(&self.found.report.loss);
-                shown.seconds = START_SECONDS;
+                entry.cost = cost::of_start(&self.check.report.loss);
+                entry.seconds = START_SECONDS;
             }
             OutlineTask::Check => {
-                shown.seconds = self.read_seconds() + STEP_SECONDS;
-                shown.effect = time_text(shown.seconds);
+                entry.seconds = self.startup_read_seconds() + STEP_SECONDS;
+                entry.effect = time_text(entry.seconds);
             }
-            OutlineTask::Stop => shown.seconds = STEP_SECONDS,
+            OutlineTask::Stop => entry.seconds = STEP_SECONDS,
             OutlineTask::ResetGroups => {
-                shown.cost = StepCost { class: Class::B, claim: LossClaim::Risk(Class::B), ..StepCost::default() };
-                shown.seconds = STEP_SECONDS;
+                entry.cost = StepCost { class: Class::B, claim: LossClaim::Risk(Class::B), ..StepCost::default() };
+                entry.seconds = STEP_SECONDS;
             }
-            _ if let StepKind::AwaitFreeing { within_ms, .. } = step.kind => shown.seconds = within_ms / 1000,
+            _ if let StepKind::AwaitFreeing { within_ms, .. } = step.kind => entry.seconds = within_ms / 1000,
             _ => {}
         }
-        Some(shown)
+        Some(entry)
     }
 
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole, positive constant")]
-    fn read_seconds(&self) -> u64 {
-        self.startup_bytes / ASSUMED_RATES.disk as u64
+    fn startup_read_seconds(&self) -> u64 {
+        self.startup_bytes / ASSUMED_RATES.disk_rate as u64
     }
 }
 
 /// Removes from the start step's loss the partitions that an earlier step repairs. That loss was counted for a start
 /// right now, without those repairs.
-fn settle_start_loss(outline: &mut Outline) {
+fn drop_repaired_from_start_loss(outline: &mut Outline) {
     let decided: BTreeSet<String> =
         outline.costs().flat_map(|cost| &cost.decisions).map(|(partition, _)| partition.clone()).collect();
     for start in outline.steps.iter_mut().filter(|step| step.task == OutlineTask::Start && !decided.is_empty()) {
@@ -443,7 +451,7 @@ fn settle_start_loss(outline: &mut Outline) {
 }
 
 /// Describes a step that the operator takes outside krescue.
-fn outside(step: &NextStep) -> OutlineStep {
+fn describe_outside(step: &NextStep) -> OutlineStep {
     let details = step.text().map(|text| ("Step", text)).into_iter().collect();
     OutlineStep { code: step.code.clone(), details, ..OutlineStep::new(OutlineTask::Outside, manual_title(step)) }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::account::{Books, Effort};
+use super::account::AccountBuilder;
 use super::spec::plan_preflight_fixes;
 use crate::check::MitigatingEvidence;
 use crate::disk::RealStorage;
@@ -16,16 +16,14 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::check::rule_facts;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::cluster::missing::replicas::missing_replicas;
-use crate::ops::offline::account::Inventory;
 use crate::ops::{Context, OpError};
-use crate::plan::loss::{
-    ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, LossOutlook, has_lost_tail,
-};
+use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, has_lost_tail};
 use crate::plan::preflight::{Fix, LogDirFacts, Problem, StartupEffect, StartupFacts};
 use crate::plan::{DirRepair, RecoveryPlan};
 use crate::terms::Offset;
 
-/// The acceptances of lost segments and partitions that still hold. The engine applies those of lost tails.
+/// The acceptances of lost segments and partitions that still hold, each with its partition's name and its offset.
+/// The engine applies those of lost tails.
 pub(crate) struct Acceptances(BTreeSet<(AcceptedKind, String, Offset)>);
 
 impl Acceptances {
@@ -43,7 +41,6 @@ impl Acceptances {
         self.0.contains(&(kind, partition.to_owned(), offset))
     }
 
-    /// Returns these acceptances as evidence for the verdict.
     pub(crate) fn evidence(&self, host: &Host, facts: &StartupFacts) -> MitigatingEvidence {
         let segments = self.0.iter().filter(|(kind, ..)| *kind == AcceptedKind::Segment);
         let missing = missing_replicas(host, facts);
@@ -70,12 +67,13 @@ fn lost_files(host: &Host, facts: &StartupFacts, dir: &LogDirFacts) -> Vec<Accep
             })
         }));
     }
-    if facts.dirs.iter().find(|dir| dir.has_logs).is_some_and(|first| first.path == dir.path) {
+    let is_first_dir = facts.dirs.iter().find(|dir| dir.has_logs).is_some_and(|first| first.path == dir.path);
+    if is_first_dir {
         let files =
             facts.dirs.iter().flat_map(|dir| [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].map(|name| dir.entry(name)));
         let stamp = files.flatten().map(|file| file.mtime_ns).max().unwrap_or(0);
         let missing = missing_replicas(host, facts);
-        lost.extend(missing.iter().filter(|replica| replica.is_accountable(host)).map(|replica| AcceptedLoss {
+        lost.extend(missing.iter().filter(|replica| replica.counts_as_loss(host)).map(|replica| AcceptedLoss {
             kind: AcceptedKind::Partition,
             partition: replica.partition.to_string(),
             offset: Offset::ZERO,
@@ -85,14 +83,15 @@ fn lost_files(host: &Host, facts: &StartupFacts, dir: &LogDirFacts) -> Vec<Accep
     lost
 }
 
-/// Returns the lost log ends of `dir`. Records that are on disk, but that startup would truncate, are left out.
+/// Returns the lost log ends of `dir`. Records that are on disk, but that startup would truncate, are left out: such a
+/// log fails `reaches_end`, because its repair is undecided.
 fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts, missing: &MissingRecords) -> Vec<AcceptedLoss> {
-    let short = missing.problems.iter().filter(|problem| has_lost_tail(&problem.finding));
-    let short: BTreeSet<_> = short.filter_map(|problem| problem.partition.as_ref()).collect();
+    let shortened = missing.problems.iter().filter(|problem| has_lost_tail(&problem.finding));
+    let shortened: BTreeSet<_> = shortened.filter_map(|problem| problem.partition.as_ref()).collect();
     let scanned = scan.log_dirs.iter().filter(|planned| planned.path == dir.path);
     let logs = scanned.flat_map(|planned| &planned.partitions);
     let logs = logs.filter(|log| {
-        log.verdict.reaches_end() && (short.contains(&log.dir_name) || log.findings.iter().any(has_lost_tail))
+        log.verdict.reaches_end() && (shortened.contains(&log.dir_name) || log.findings.iter().any(has_lost_tail))
     });
     logs.filter_map(|log| {
         Some(AcceptedLoss {
@@ -111,12 +110,14 @@ pub(super) fn plan_acceptance(
     host: &Host,
     scan: &RecoveryPlan,
 ) -> Result<(DraftPlan, LossAccount), OpError> {
-    let facts = host.startup();
+    let facts = host.startup_facts();
     let last_stop = rule_facts(host, &facts).last_stop;
     let missing = MissingRecords::find(context, host, &facts, Some(scan), last_stop.as_ref());
+    // The plan is made like that of `preflight --fix`, from one problem for each file of acceptances to rewrite.
     let writes = facts.dirs.iter().filter_map(|dir| {
         let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(host, &facts, dir));
-        let logged = missing.logged.iter().filter(|(path, _)| *path == dir.path).map(|(_, loss)| loss.clone());
+        let logged =
+            missing.logged_acceptances.iter().filter(|(path, _)| *path == dir.path).map(|(_, loss)| loss.clone());
         let current = AcceptedLosses(current.chain(logged).collect());
         let stored = read_accepted_losses(&RealStorage, &dir.path);
         let write = DirRepair::Write {
@@ -129,17 +130,14 @@ pub(super) fn plan_acceptance(
         (!current.0.iter().all(|loss| stored.covers(loss))).then(|| problem.fix([Fix::Dir(write)]))
     });
     let writes: Vec<Problem> = writes.collect();
-    let mut made = plan_preflight_fixes(context, host, &facts, &writes)?;
+    let mut draft = plan_preflight_fixes(context, host, &facts, &writes)?;
     if writes.is_empty()
-        && let Some(dir) = made.plan.log_dirs.first_mut()
+        && let Some(dir) = draft.plan.log_dirs.first_mut()
     {
         let text = "There is no loss to accept.";
         dir.findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
     }
-    let mut inventory = Inventory::of(host, &facts);
-    inventory.missing.extend(missing.losses);
-    let books = Books { context, host, inventory };
-    let mut loss = books.account(Some(scan), LossOutlook::StartNow, Effort::Full);
-    books.name_groups(&mut loss, Some(scan));
-    Ok((made, loss))
+    let mut builder = AccountBuilder::new(context, host, &facts);
+    builder.inventory.missing.extend(missing.losses);
+    Ok((draft, builder.account_with_groups(scan)))
 }

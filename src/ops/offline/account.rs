@@ -1,9 +1,9 @@
 //! Draws up the *loss account* of a stopped broker: the ranges of records that are lost or will be deleted, with the
 //! cause of each and whether another broker has a copy. It holds for a start now, or for a start after a plan.
 //!
-//! The check bases its verdict on the account, and the review of a plan shows it. The running cluster supplies where
-//! the replicas will truncate to their leaders, and what the consumer groups have committed. The account of a cleanup
-//! also names the open transactions that it would split.
+//! The check before a start bases its verdict on the account, and the review of a plan shows it. A `scan` is a recovery
+//! plan that only predicts what Kafka would do. The running cluster supplies where the replicas will truncate to their
+//! leaders, and what the groups have committed. A cleanup's account also names the transactions that it would split.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::accept::Acceptances;
 use crate::client::OffsetSpec;
 use crate::disk::release_free_memory;
 use crate::engine::{
-    CommitReach, JobOutcome, JobState, PlanStore, ReplicaOnDisk, SavedFolders, TxnIndexCheck, check_txn_indexes,
+    CommitReadExtent, JobOutcome, JobState, PlanStore, PrescanFolders, ReplicaOnDisk, TxnIndexCheck, check_txn_indexes,
     damaged_partitions, list_jobs, read_follower_logs, read_split_transaction,
 };
 use crate::format::file_name::DirName;
@@ -30,11 +30,11 @@ use crate::ops::cluster::missing::replicas::missing_replicas;
 use crate::ops::cluster::transactions;
 use crate::ops::cluster::truncations::is_stray;
 use crate::ops::retention::host_logs::{Extent, read_logs};
-use crate::ops::retention::{HostLogs, Unsure};
+use crate::ops::retention::{HostLogs, RetentionDoubt};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{
-    AcceptedKind, Count, Holders, LossAccount, LossCause, LossEntry, LossOutlook, OtherCopies, RecordState, Unchecked,
-    explains_sign, is_dense, signs_of_lost_writes,
+    AcceptedKind, Count, LossAccount, LossCause, LossEntry, LossOutlook, OtherCopies, RecordState, ReplicaHolders,
+    Unchecked, is_dense, plan_explains_short_log, signs_of_lost_writes,
 };
 use crate::plan::preflight::{Problem, StartupFacts};
 use crate::plan::retention::{LogFacts, WhatIf, WhatIfScope};
@@ -47,18 +47,17 @@ const SHARE_STATE_TOPIC: &str = "__share_group_state";
 /// How many of the last jobs are searched for what krescue itself has changed.
 const MAX_JOBS: usize = 16;
 
-/// The time for all requests about groups.
-const TIMEOUT: Duration = Duration::from_secs(10);
+const ASK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The most bytes of batches that are read to find the transactions that one plan splits. Beyond that, the account says
 /// that it did not check.
-const MAX_READ_BYTES: u64 = 16 << 20;
+const MAX_TRANSACTION_BYTES: u64 = 16 << 20;
 
 /// How much an account may read beyond the plan and the facts that it is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effort {
+pub(crate) enum AccountEffort {
     /// It reads nothing, so retention stays unknown.
-    Given,
+    NoReads,
     /// It also reads the ends of the indexes, and asks a cluster that has answered.
     Full,
 }
@@ -71,137 +70,143 @@ pub(crate) struct DiskReading {
 }
 
 impl DiskReading {
-    pub(crate) fn of(context: &Context, host: &Host, plan: &RecoveryPlan) -> Self {
-        let facts = host.startup();
+    pub(crate) fn read(context: &Context, host: &Host, plan: &RecoveryPlan) -> Self {
+        let facts = host.startup_facts();
         let lost = (plan.act == PlanKind::Recover && host.broker_state.is_down())
             .then(|| MissingRecords::beyond_recovery(context, host, &facts, plan));
-        let mut inventory = Inventory::replacing(host, facts);
+        let mut inventory = Inventory::take_from_facts(host, facts);
         inventory.missing.extend(lost.into_iter().flatten());
         Self { inventory, logs: None }
     }
 
     /// Returns the account that holds once `plan` is applied and the broker has started.
     pub(crate) fn account_after(self, context: &Context, host: &Host, plan: &RecoveryPlan) -> LossAccount {
-        let books = Books { context, host, inventory: self.inventory };
-        let (mut account, _) = books.account_with(Some(plan), LossOutlook::AfterPlan, Effort::Full, self.logs);
+        let builder = AccountBuilder { context, host, inventory: self.inventory };
+        let (mut account, _) = builder.build(plan, LossOutlook::AfterPlan, AccountEffort::Full, self.logs);
         if plan.act == PlanKind::CleanUp {
-            account.merge(books.cuts_after(plan).unwrap_or_default());
+            account.merge(builder.truncations_after_cleanup(plan).unwrap_or_default());
             name_split_transactions(host, plan, &mut account);
         }
         if account.deleted_by_plan().next().is_some() {
-            books.name_groups(&mut account, Some(plan));
+            builder.add_groups(&mut account, plan);
         } else {
-            books.name_groups_if_cheap(&mut account, plan);
+            builder.add_groups_if_cheap(&mut account, plan);
         }
         account
     }
 }
 
-/// The sources from which a loss account is drawn up.
-pub(crate) struct Books<'a> {
+pub(crate) struct AccountBuilder<'a> {
     pub(crate) context: &'a Context,
     pub(crate) host: &'a Host,
     pub(crate) inventory: Inventory,
 }
 
-impl Books<'_> {
-    /// Returns the account, without the consumer groups. Without `plan`, no log dir could be read.
-    pub(crate) fn account(&self, plan: Option<&RecoveryPlan>, outlook: LossOutlook, effort: Effort) -> LossAccount {
-        self.account_with(plan, outlook, effort, None).0
+impl<'a> AccountBuilder<'a> {
+    pub(crate) fn new(context: &'a Context, host: &'a Host, facts: &StartupFacts) -> Self {
+        Self { context, host, inventory: Inventory::from_facts(host, facts) }
+    }
+
+    /// Returns the account of a start now, with the consumer groups that notice its losses.
+    pub(super) fn account_with_groups(&self, scan: &RecoveryPlan) -> LossAccount {
+        let (mut account, _) = self.build(scan, LossOutlook::StartNow, AccountEffort::Full, None);
+        self.add_groups(&mut account, scan);
+        account
     }
 
     /// Returns the account of a start now, and the check of the indexes that Kafka would trust after it.
-    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, TxnIndexCheck) {
-        let (account, mut problems) = self.account_with(Some(scan), LossOutlook::StartNow, effort, None);
+    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: AccountEffort) -> (LossAccount, TxnIndexCheck) {
+        let (account, mut problems) = self.build(scan, LossOutlook::StartNow, effort, None);
         // Kafka creates this topic for the first transactional producer.
         let image = self.host.topics().image.as_ref();
         let has_transactions = image.is_none_or(|image| image.topic(transactions::STATE_TOPIC).is_some());
         let disk = self.host.disk();
         let state_dir = self.host.usable_state_dir(self.context);
-        let of_transactions = match effort {
-            Effort::Full => check_txn_indexes(disk, scan, state_dir, has_transactions, self.applied_plans()),
-            Effort::Given => TxnIndexCheck::remembered(disk, scan, state_dir),
+        let txn_check = match effort {
+            AccountEffort::Full => check_txn_indexes(disk, scan, state_dir, has_transactions, self.applied_plans()),
+            AccountEffort::NoReads => TxnIndexCheck::from_earlier_checks(disk, scan, state_dir),
         };
-        problems.extend(of_transactions.problems);
+        problems.extend(txn_check.problems);
         // The scan has its own read errors, and repeats the warnings of an earlier verification.
-        let mut known = BTreeSet::new();
+        let mut reported = BTreeSet::new();
         for log in scan.partitions() {
             let serious = log.findings.iter().filter(|finding| finding.severity > Severity::Routine);
-            known.extend(serious.map(|finding| (Some(log.dir_name.clone()), finding.code)));
+            reported.extend(serious.map(|finding| (Some(log.dir_name.clone()), finding.code)));
         }
         problems.retain(|problem| {
             problem.finding.severity == Severity::Loss
-                || !known.contains(&(problem.partition.clone(), problem.finding.code))
+                || !reported.contains(&(problem.partition.clone(), problem.finding.code))
         });
-        (account, TxnIndexCheck { problems, ..of_transactions })
+        (account, TxnIndexCheck { problems, ..txn_check })
     }
 
-    /// Returns the account, and the problems of the time indexes that it has read.
+    /// Returns the account without the consumer groups, and the problems of the time indexes that it has read.
+    /// `host_logs` has the partitions' segments and retention settings, if the caller has read those already.
     ///
-    /// Each source that was not read is listed in `unchecked`, so that an empty account is not taken for "no loss".
-    fn account_with(
+    /// Each open question is listed in `unchecked`, so that an empty account is not taken for "no loss". `Batches`
+    /// means that some batches that startup reads were not read, `LostWrites` that any log may lack its newest records
+    /// without a trace, and `Leader` that it is unknown where the replicas will truncate.
+    fn build(
         &self,
-        plan: Option<&RecoveryPlan>,
+        plan: &RecoveryPlan,
         outlook: LossOutlook,
-        effort: Effort,
-        read: Option<HostLogs>,
+        effort: AccountEffort,
+        host_logs: Option<HostLogs>,
     ) -> (LossAccount, Vec<Problem>) {
-        let holders = self.host.holders();
-        let mut account = plan.map_or_else(LossAccount::default, |plan| LossAccount::of_plan(plan, outlook, &holders));
-        if plan.is_none() || !self.host.broken.is_empty() {
+        let mut account = LossAccount::of_plan(plan, outlook, &self.host.holders_lookup());
+        if !self.host.log_dir_errors.is_empty() {
             account.unchecked.insert(Unchecked::Batches);
         }
-        if let Some(plan) = plan
-            && !account.unchecked.contains(&Unchecked::Batches)
-        {
-            account.unchecked.extend(limits_of_scan(plan));
+        if !account.unchecked.contains(&Unchecked::Batches) {
+            account.unchecked.extend(unchecked_by_scan(plan));
         }
-        if plan.and_then(|plan| self.jobs_explain_signs(plan)) == Some(true) {
+        if self.jobs_explain_short_logs(plan) == Some(true) {
             account.unchecked.remove(&Unchecked::LostWrites);
         }
-        if plan.is_some_and(|plan| self.has_lost_cache(plan)) {
+        if self.has_lost_cache(plan) {
             account.unchecked.insert(Unchecked::LostWrites);
         }
         account.merge(self.inventory.missing.iter().cloned());
-        let replicated: Vec<_> = self.inventory.replicated.iter().collect();
-        if !replicated.is_empty() {
+        if !self.inventory.replicated.is_empty() {
             account.unchecked.insert(Unchecked::Leader);
         }
-        if effort == Effort::Given {
+        if effort == AccountEffort::NoReads {
             account.unchecked.insert(Unchecked::Retention);
             return (account, Vec::new());
         }
-        let Truncations { entries, is_complete } = truncations(self.host, plan, &replicated);
+        let (entries, is_complete) = follower_losses(self.host, plan, &self.inventory.replicated).unwrap_or_default();
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
         }
-        let extent = Extent::NextPass(plan);
+        // Read all partitions, without brokers' answers (the two `None`s), and never cancel (`|| true`).
+        let extent = Extent::NextPass(Some(plan));
         let read_now = || read_logs(self.context, self.host, (None, None), extent, &|| true);
-        let Ok(read) = read.map_or_else(read_now, Ok) else {
+        let Ok(host_logs) = host_logs.map_or_else(read_now, Ok) else {
             account.unchecked.insert(Unchecked::Retention);
             return (account, Vec::new());
         };
-        add_retention(&mut account, plan, &read);
-        (account, read.host.logs.iter().flat_map(|log| age_problems(&log.facts)).collect())
+        add_retention(&mut account, plan, &host_logs);
+        (account, host_logs.host.logs.iter().flat_map(|log| age_problems(&log.facts)).collect())
     }
 
     /// Adds the consumer groups for a check or a lossless plan, unless their commits take long to read.
-    pub(crate) fn name_groups_if_cheap(&self, account: &mut LossAccount, plan: &RecoveryPlan) {
-        if !account.entries.is_empty() && CommitReach::is_cheap(self.host.disk(), &self.host.log_dirs) {
-            self.name_groups(account, Some(plan));
+    pub(crate) fn add_groups_if_cheap(&self, account: &mut LossAccount, plan: &RecoveryPlan) {
+        if !account.entries.is_empty() && CommitReadExtent::is_cheap(self.host.disk(), &self.host.log_dirs) {
+            self.add_groups(account, plan);
         } else {
-            account.name_groups(&GroupCommits::skipped(), false, |_| None);
+            account.add_affected_groups(&GroupCommits::skipped(), false, |_| None);
         }
     }
 
-    /// Checks whether `prescan` has noted a reboot under the running broker, which can lose writes in the page cache.
+    /// Checks whether the files of the `prescan` service show a reboot or a remount since the broker's unclean stop.
+    /// Either can have lost writes in the page cache.
     fn has_lost_cache(&self, plan: &RecoveryPlan) -> bool {
         let mut unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
             && !self.host.broker_state.is_running()
             && self.context.state_path().is_some_and(|state_dir| {
-                unclean.any(|dir| SavedFolders::find(state_dir, &dir.path).show_lost_cache(&dir.path))
+                unclean.any(|dir| PrescanFolders::find(state_dir, &dir.path).show_lost_cache(&dir.path))
             })
     }
 
@@ -217,69 +222,75 @@ impl Books<'_> {
 
     /// Checks whether krescue's own jobs explain every partition that looks as if a power cut had lost its last writes.
     /// A truncation leaves such a short log too. Only jobs that suspected no lost writes before they ran count.
-    fn jobs_explain_signs(&self, plan: &RecoveryPlan) -> Option<bool> {
-        let mut signs: Vec<_> = signs_of_lost_writes(plan).collect();
-        let state_dir = signs.first().and(self.context.settings.state_dir.as_ref());
-        let store = PlanStore::new(&state_dir?.value);
-        let jobs = list_jobs(&state_dir?.value).ok()?.into_iter().rev();
-        let mut without_signs = jobs.take(MAX_JOBS).filter_map(|job| {
+    fn jobs_explain_short_logs(&self, plan: &RecoveryPlan) -> Option<bool> {
+        let mut short_logs: Vec<_> = signs_of_lost_writes(plan).collect();
+        if short_logs.is_empty() {
+            return None;
+        }
+        let state_dir = &self.context.settings.state_dir.as_ref()?.value;
+        let store = PlanStore::new(state_dir);
+        let jobs = list_jobs(state_dir).ok()?.into_iter().rev();
+        let mut applied_plans = jobs.take(MAX_JOBS).filter_map(|job| {
             let hash = &job.spec.plan;
             let loss = store.saved_loss(hash).or_else(|| Some(store.loss_of(&store.find(hash).ok()?)))?;
-            (!loss.unchecked.contains(&Unchecked::LostWrites)).then(|| store.read(hash).ok())?
+            if loss.unchecked.contains(&Unchecked::LostWrites) { None } else { store.read(hash).ok() }
         });
-        Some(without_signs.any(|then| {
-            for dir in then.log_dirs.iter().filter(|dir| self.host.log_dirs.contains(&dir.path)) {
-                signs.retain(|sign| !explains_sign(dir, sign));
+        Some(applied_plans.any(|applied| {
+            for dir in applied.log_dirs.iter().filter(|dir| self.host.log_dirs.contains(&dir.path)) {
+                short_logs.retain(|log| !plan_explains_short_log(dir, log));
             }
-            signs.is_empty()
+            short_logs.is_empty()
         }))
     }
 
     /// Returns what the next startup truncates in the partitions that are known to be damaged, if `cleanup` does not
     /// delete that damage and the leader has no copy of the records. It scans no segment.
-    fn cuts_after(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
+    fn truncations_after_cleanup(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
         let mut spec = self.host.structure_spec(self.context);
         let mut damaged = damaged_partitions(spec.damage_state_dir.as_ref()?);
         for dropped in cleanup.partitions().filter(|log| log.drops_replica()) {
             damaged.retain(|partition| Some(partition) != dropped.topic_partition.as_ref());
         }
-        spec.selection = Some((!damaged.is_empty()).then_some(damaged)?);
-        let listed = self.host.start_plan(spec).ok()?.join().ok()?.plan;
-        let known = LossAccount::of_plan(&listed, LossOutlook::StartNow, &self.host.holders());
-        let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
+        if damaged.is_empty() {
+            return None;
+        }
+        spec.selection = Some(damaged);
+        let listing = self.host.start_plan(spec).ok()?.join().ok()?.plan;
+        let loss = LossAccount::of_plan(&listing, LossOutlook::StartNow, &self.host.holders_lookup());
+        let log_starts = offsets_by_partition(cleanup, |log| log.log_start_offset);
         let cluster = self.host.cluster();
-        let followed =
-            listed.partitions().filter(|log| cluster.and_then(|cluster| has_copy(log, &known, cluster)) == Some(true));
-        let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
-        let cuts = known.of_cause(LossCause::StartupRecovery).filter(|entry| !followed.contains(&entry.partition));
-        let left = cuts.filter(|cut| cut.first_offset >= starts.get(&*cut.partition).copied());
-        Some(left.cloned().collect())
+        let copied = listing
+            .partitions()
+            .filter(|log| cluster.and_then(|cluster| leader_has_cut_records(log, &loss, cluster)) == Some(true));
+        let copied: BTreeSet<_> = copied.map(|log| &log.dir_name).collect();
+        let cuts = loss.of_cause(LossCause::StartupRecovery).filter(|entry| !copied.contains(&entry.partition));
+        let remaining = cuts.filter(|cut| cut.first_offset >= log_starts.get(&*cut.partition).copied());
+        Some(remaining.cloned().collect())
     }
 
     /// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
     /// retention alone, which is due at most startups.
-    pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
+    fn add_groups(&self, account: &mut LossAccount, plan: &RecoveryPlan) {
         let is_noticed =
             |entry: &LossEntry| entry.cause != LossCause::StartupRetention && entry.other_copies != OtherCopies::Proved;
         let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
             // A truncation deletes the end of a log, where the groups are that were consuming.
-            let needs_all =
-                account.deleted_by_plan().next().is_some() && plan.is_some_and(|plan| plan.act != PlanKind::Truncate);
-            self.commits(account, if needs_all { CommitReach::All } else { CommitReach::Recent })
+            let needs_all = account.deleted_by_plan().next().is_some() && plan.act != PlanKind::Truncate;
+            self.commits(account, if needs_all { CommitReadExtent::All } else { CommitReadExtent::Recent })
         } else {
             (GroupCommits::skipped(), false)
         };
         let leader_ends = leader_ends(self.host, account, &commits);
-        let ends = offsets_of(plan, |log| log.log_end_offset);
+        let ends = offsets_by_partition(plan, |log| log.log_end_offset);
         let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
-        account.name_groups(&commits, is_complete, end_of);
+        account.add_affected_groups(&commits, is_complete, end_of);
     }
 
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
-    fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
+    fn commits(&self, account: &LossAccount, reach: CommitReadExtent) -> (GroupCommits, bool) {
         let names = account.entries.iter().map(|entry| DirName::parse(&entry.partition));
         let partitions: BTreeSet<_> = names.filter_map(|name| name.partition().cloned()).collect();
-        let (commits, source) = commits_within(self.context, self.host, &Vec::from_iter(partitions), reach);
+        let (commits, source) = group_commits_within(self.context, self.host, &Vec::from_iter(partitions), reach);
         let is_damaged = |entry: &LossEntry| {
             let name = DirName::parse(&entry.partition);
             entry.is_data_loss() && name.partition().is_some_and(|partition| partition.topic == GROUPS_TOPIC)
@@ -293,10 +304,14 @@ impl Books<'_> {
     }
 }
 
-/// Checks whether startup cuts only the end of `log`, and the leader has every record that is known to be there. Only a
-/// scan finds the log end, so this proves no copy for the loss account.
-pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &ClusterEvidence) -> Option<bool> {
-    let proof = cluster.proof(log.topic_partition.as_ref()?)?;
+/// Checks whether startup truncates `log` only in the segments that it recovers, and the leader has all records that
+/// are known to be there. Without a scan the log end is unknown, so `end` is the highest offset that the files show.
+pub(crate) fn leader_has_cut_records(
+    log: &PartitionPlan,
+    loss: &LossAccount,
+    cluster: &ClusterEvidence,
+) -> Option<bool> {
+    let proof = cluster.copy_proof(log.topic_partition.as_ref()?)?;
     let cuts = loss.entries.iter().filter(|entry| {
         entry.partition == log.dir_name && (entry.cause == LossCause::StartupRecovery || entry.last_offset.is_none())
     });
@@ -309,35 +324,34 @@ pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &Cluste
 
 /// Adds what retention deletes soon after the startup: first the expired segments, and then the valid ones from the
 /// first segment that a wrong index makes look expired (`too_young`).
-fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &HostLogs) {
-    if read.unsure.values().any(|reason| *reason == Unsure::Unknown) {
+fn add_retention(account: &mut LossAccount, plan: &RecoveryPlan, host_logs: &HostLogs) {
+    if host_logs.uncertain_topics.values().any(|reason| *reason == RetentionDoubt::PolicyUnknown) {
         account.unchecked.insert(Unchecked::Retention);
     }
-    let starts = offsets_of(plan, |log| log.log_start_offset);
-    let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let repairs = plan.iter().filter(|plan| plan.act == PlanKind::Mend).flat_map(|plan| plan.partitions());
+    let starts = offsets_by_partition(plan, |log| log.log_start_offset);
+    let outcomes = host_logs.host.judge(WhatIf::default(), &WhatIfScope::Host);
+    // A `Mend` plan repairs single files, such as indexes.
+    let repairs = plan.partitions().filter(|_| plan.act == PlanKind::Mend);
     let rebuilt: BTreeSet<_> =
         repairs.flat_map(|log| log.steps.iter().map(|step| (&log.dir_name, Some(&step.file)))).collect();
     let mut entries = Vec::new();
-    for (log, judged) in read.host.logs.iter().zip(judged) {
+    for (log, outcome) in host_logs.host.logs.iter().zip(outcomes) {
         let facts = &log.facts;
         if facts.findings.iter().any(|finding| finding.code == FindingCode::Unreadable) {
             account.unchecked.insert(Unchecked::Retention);
         }
-        let planned = starts.get(facts.dir_name.as_str()).copied().unwrap_or_default();
-        let first = facts.log_start_offset.max(planned);
+        let planned_start = starts.get(facts.dir_name.as_str()).copied().unwrap_or_default();
+        let first = facts.log_start_offset.max(planned_start);
         let too_young =
             || facts.findings.iter().filter(|finding| is_wrong_age(finding) && finding.severity == Severity::Loss);
         // Retention stops at the first segment whose index the plan rebuilds.
-        let kept = too_young().find(|finding| rebuilt.contains(&(&facts.dir_name, finding.file.as_ref())));
-        let end = kept
-            .and_then(|finding| finding.offset)
-            .map_or(judged.log_start_offset, |offset| offset.min(judged.log_start_offset));
+        let first_rebuilt = too_young().find(|finding| rebuilt.contains(&(&facts.dir_name, finding.file.as_ref())));
+        let new_start = outcome.log_start_offset;
+        let end = first_rebuilt.and_then(|finding| finding.offset).map_or(new_start, |offset| offset.min(new_start));
         let expired_end = too_young().find_map(|finding| finding.offset).map_or(end, |offset| offset.min(end));
         // A plan that raises the log start deletes the segments below it. Otherwise retention does.
-        let left_from = if planned > facts.log_start_offset { planned } else { Offset(i64::MIN) };
-        let parts =
-            [(left_from..expired_end, RecordState::Expired), (left_from.max(expired_end)..end, RecordState::Valid)];
+        let start = if planned_start > facts.log_start_offset { planned_start } else { Offset(i64::MIN) };
+        let parts = [(start..expired_end, RecordState::Expired), (start.max(expired_end)..end, RecordState::Valid)];
         for (bases, state) in parts {
             let first = first.max(bases.start);
             let inside = facts.segments.iter().filter(|segment| bases.contains(&segment.base_offset));
@@ -360,7 +374,7 @@ fn is_wrong_age(finding: &Finding) -> bool {
 fn age_problems(log: &LogFacts) -> impl Iterator<Item = Problem> {
     let findings =
         log.findings.iter().filter(|finding| is_wrong_age(finding) || finding.code == FindingCode::Unreadable);
-    findings.map(|finding| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name))
+    findings.map(|finding| Problem::from_finding(finding, Some(&log.log_dir)).partition(&log.dir_name))
 }
 
 /// How complete the known commits of the consumer groups are.
@@ -375,13 +389,13 @@ pub(crate) enum CommitSource {
 
 /// Returns what the consumer groups have committed in `partitions`, according to the cluster and to this host's disk.
 /// It reads from the disk as far as `reach` says.
-pub(crate) fn commits_within(
+pub(crate) fn group_commits_within(
     context: &Context,
     host: &Host,
     partitions: &[TopicPartition],
-    reach: CommitReach,
+    reach: CommitReadExtent,
 ) -> (GroupCommits, CommitSource) {
-    let (mut commits, source) = consumer_commits(context, host, partitions, reach);
+    let (mut commits, source) = read_consumer_commits(context, host, partitions, reach);
     if let Some(text) = unknown_share_groups(host)
         && source != CommitSource::Cluster
     {
@@ -397,23 +411,23 @@ pub(crate) fn unknown_share_groups(host: &Host) -> Option<String> {
     topic.map(|_| "the positions of share groups are unknown".to_owned())
 }
 
-/// Works like [`commits_within`], but the disk's commits can be complete without the share groups.
-pub(crate) fn consumer_commits(
+/// Works like [`group_commits_within`], but the disk's commits can be complete without the share groups.
+pub(crate) fn read_consumer_commits(
     context: &Context,
     host: &Host,
     partitions: &[TopicPartition],
-    reach: CommitReach,
+    reach: CommitReadExtent,
 ) -> (GroupCommits, CommitSource) {
-    let asked = match cluster_commits(host, partitions) {
-        Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
-        asked => asked.unwrap_or_default(),
+    let answer = match ask_cluster_commits(host, partitions) {
+        Some(answer) if answer.unread.is_empty() => return (answer, CommitSource::Cluster),
+        answer => answer.unwrap_or_default(),
     };
     let mut commits = host.commit_reader(context, host.broker_state.is_down().then_some(reach))();
-    for (partition, groups) in asked.committed {
+    for (partition, groups) in answer.committed {
         commits.committed.entry(partition).or_default().extend(groups);
     }
     // Another broker can have newer commits than this host's replicas, or all of them.
-    if host.is_only_broker() && commits.gaps().is_none() {
+    if host.is_only_broker() && commits.gaps_text().is_none() {
         (commits, CommitSource::OnlyBroker)
     } else {
         (commits, CommitSource::Partial)
@@ -421,8 +435,8 @@ pub(crate) fn consumer_commits(
 }
 
 /// Returns what a scan leaves unchecked although it has read all that startup reads, such as flushed batches.
-fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
-    let mut limits = BTreeSet::new();
+fn unchecked_by_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
+    let mut unchecked = BTreeSet::new();
     for dir in &plan.log_dirs {
         let logs = dir.partitions.iter().filter(|log| {
             let name = DirName::parse(&log.dir_name);
@@ -430,19 +444,18 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
         });
         for log in logs {
             if log.segments.iter().any(|segment| segment.bytes > 0 && segment.valid_bytes.is_none()) {
-                limits.insert(Unchecked::FlushedBatches);
+                unchecked.insert(Unchecked::FlushedBatches);
             }
             if log.high_watermark.is_none() && !dir.was_closed_by_kafka(plan.kafka_version) {
-                limits.insert(Unchecked::LogEnds);
+                unchecked.insert(Unchecked::LogEnds);
             }
         }
     }
-    limits
+    unchecked
 }
 
-fn offsets_of(plan: Option<&RecoveryPlan>, offset: fn(&PartitionPlan) -> Option<Offset>) -> HashMap<&str, Offset> {
-    let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    logs.filter_map(|log| Some((log.dir_name.as_str(), offset(log)?))).collect()
+fn offsets_by_partition(plan: &RecoveryPlan, offset: fn(&PartitionPlan) -> Option<Offset>) -> HashMap<&str, Offset> {
+    plan.partitions().filter_map(|log| Some((log.dir_name.as_str(), offset(log)?))).collect()
 }
 
 /// What the account needs from the listings of the log dirs. It is small, so that the listings can be freed.
@@ -454,23 +467,28 @@ pub(crate) struct Inventory {
 }
 
 impl Inventory {
-    pub(crate) fn of(host: &Host, facts: &StartupFacts) -> Self {
-        let holders = host.holders();
+    pub(crate) fn from_facts(host: &Host, facts: &StartupFacts) -> Self {
+        let holders = host.holders_lookup();
         let partitions = facts.logs().filter_map(|(_, log)| log.current_partition());
         let replicated = partitions.filter(|partition| !holders(partition).is_sole_replica());
         Self { missing: missing_files(host, facts, &holders), replicated: replicated.cloned().collect() }
     }
 
-    /// Makes the inventory, and frees `facts`.
-    pub(crate) fn replacing(host: &Host, facts: Arc<StartupFacts>) -> Self {
-        let inventory = Self::of(host, &facts);
+    /// Frees `facts` afterwards, so that a large broker's listing is not in memory during the next stage.
+    pub(crate) fn take_from_facts(host: &Host, facts: Arc<StartupFacts>) -> Self {
+        let inventory = Self::from_facts(host, &facts);
         drop(facts);
         release_free_memory();
         inventory
     }
 }
 
-fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
+/// Returns the losses that the listings alone show: emptied segments, gaps, and replicas that are not on disk.
+fn missing_files(
+    host: &Host,
+    facts: &StartupFacts,
+    holders: &dyn Fn(&TopicPartition) -> ReplicaHolders,
+) -> Vec<LossEntry> {
     let accepted = Acceptances::read(host, facts);
     let missing = |name: &str, partition, range| LossEntry {
         other_copies: holders(partition).copies_of_range(),
@@ -488,7 +506,7 @@ fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicParti
     }
     // An emptied segment is also a gap.
     entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
-    for replica in missing_replicas(host, facts).iter().filter(|replica| replica.is_accountable(host)) {
+    for replica in missing_replicas(host, facts).iter().filter(|replica| replica.counts_as_loss(host)) {
         let name = replica.partition.to_string();
         entries.push(LossEntry {
             accepted: accepted.covers(AcceptedKind::Partition, &name, Offset::ZERO),
@@ -498,59 +516,46 @@ fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicParti
     entries
 }
 
-/// What the replicas of a stopped broker truncate when they follow their leaders.
-#[derive(Debug, Default)]
-struct Truncations {
-    entries: Vec<LossEntry>,
-    /// Whether it is known for every partition where it truncates.
-    is_complete: bool,
-}
-
-/// Predicts the truncation of `partitions`, with the log end offsets that they have after `plan`.
-///
-/// It predicts nothing unless the cluster has answered the inspection and the broker is stopped.
-fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPartition]) -> Truncations {
-    let mut found = Truncations::default();
-    let cluster = host.cluster();
+/// Returns what the replicas of `partitions` truncate when they follow their leaders after `plan`, and whether that is
+/// known for all of them. Returns `None` unless the cluster has answered the inspection and the broker is stopped.
+fn follower_losses(host: &Host, plan: &RecoveryPlan, partitions: &[TopicPartition]) -> Option<(Vec<LossEntry>, bool)> {
+    let cluster = host.cluster()?;
+    let node_id = host.node_id()?;
     if !host.broker_state.is_down() {
-        return found;
+        return None;
     }
-    let Some((cluster, node_id)) = cluster.zip(host.node_id()) else {
-        return found;
-    };
-    let planned = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    let planned: HashMap<&str, _> = planned.map(|log| (log.dir_name.as_str(), log)).collect();
+    let planned: HashMap<&str, _> = plan.partitions().map(|log| (log.dir_name.as_str(), log)).collect();
     let plan_of = |partition: &TopicPartition| planned.get(&*partition.to_string()).copied();
     let mut on_disk = read_follower_logs(host.disk(), &host.log_dirs);
+    let mut entries = Vec::new();
     let mut unanswered = partitions.len();
-    for &partition in partitions {
-        let known = cluster.metadata.partitions.get(partition);
-        let Some((known, local)) = known.zip(on_disk.remove(partition)) else {
+    for partition in partitions {
+        let (Some(state), Some(local)) = (cluster.metadata.partitions.get(partition), on_disk.remove(partition)) else {
             continue;
         };
-        if known.replicas == [node_id] || is_stray(&cluster.metadata, node_id, partition, &local) {
+        if state.replicas == [node_id] || is_stray(&cluster.metadata, node_id, partition, &local) {
             unanswered -= 1;
         } else if let Some(compared) = cluster.comparisons.get(partition)
-            && let Some(log) = after_startup(local, plan_of(partition))
+            && let Some(log) = log_after_startup(local, plan_of(partition))
         {
             unanswered -= 1;
-            found.entries.extend(entry_of(partition, &compared.forecast(log), plan_of(partition)));
+            entries.extend(truncation_loss(partition, &compared.forecast(log), plan_of(partition)));
         }
     }
-    found.is_complete = unanswered == 0;
-    found
+    Some((entries, unanswered == 0))
 }
 
 /// Returns the commits of all groups in `partitions`, or `None` if the cluster does not answer.
-pub(crate) fn cluster_commits(host: &Host, partitions: &[TopicPartition]) -> Option<GroupCommits> {
+pub(crate) fn ask_cluster_commits(host: &Host, partitions: &[TopicPartition]) -> Option<GroupCommits> {
     let cluster = host.cluster()?;
     let ask = || {
         let asked =
-            cluster.ask_again(|client| async move { timeout(TIMEOUT, group_commits(&client, partitions)).await });
+            cluster.query_again(|client| async move { timeout(ASK_TIMEOUT, group_commits(&client, partitions)).await });
         asked?.ok()?.ok()
     };
-    let (asked, known) = cluster.commits.get_or_init(|| (partitions.iter().cloned().collect(), ask()));
-    if partitions.iter().all(|partition| asked.contains(partition)) { known.clone() } else { ask() }
+    // The first answer is cached, and serves each later question about the same partitions.
+    let (asked_partitions, cached) = cluster.commits.get_or_init(|| (partitions.iter().cloned().collect(), ask()));
+    if partitions.iter().all(|partition| asked_partitions.contains(partition)) { cached.clone() } else { ask() }
 }
 
 /// Returns the leader's log end offset of each partition that `account` truncates to its leader.
@@ -558,9 +563,7 @@ pub(crate) fn cluster_commits(host: &Host, partitions: &[TopicPartition]) -> Opt
 /// Clients have gone on since the inspection, so a leader is asked again if one of `commits` is after its end.
 fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCommits) -> HashMap<String, Offset> {
     let mut ends = HashMap::new();
-    let Some(cluster) = host.cluster() else {
-        return ends;
-    };
+    let Some(cluster) = host.cluster() else { return ends };
     let truncated = account
         .of_cause(LossCause::StartupTruncation)
         .filter_map(|entry| cluster.comparisons.get_key_value(DirName::parse(&entry.partition).partition()?));
@@ -570,14 +573,14 @@ fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCommits) -> Ha
         ends.insert(partition.to_string(), end);
         let mut committed = commits.committed.get(partition).into_iter().flatten();
         if committed.any(|(_, at)| *at > end)
-            && let Some(known) = cluster.leaders.get(partition)
+            && let Some(copy) = cluster.leader_copies.get(partition)
         {
-            outdated.entry(known.leader).or_default().push(partition.clone());
+            outdated.entry(copy.leader).or_default().push(partition.clone());
         }
     }
     for (leader, partitions) in outdated {
-        let answers = cluster.ask_again(|client| async move {
-            timeout(TIMEOUT, client.known_offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
+        let answers = cluster.query_again(|client| async move {
+            timeout(ASK_TIMEOUT, client.known_offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
         });
         ends.extend(answers.flatten().into_iter().flatten().map(|(partition, end)| (partition.to_string(), end)));
     }
@@ -585,23 +588,24 @@ fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCommits) -> Ha
 }
 
 /// Returns the log with which a replica begins to fetch, or `None` if its files do not show its leader epochs.
-fn after_startup(local: ReplicaOnDisk, plan: Option<&PartitionPlan>) -> Option<FollowerLog> {
+fn log_after_startup(local: ReplicaOnDisk, plan: Option<&PartitionPlan>) -> Option<FollowerLog> {
     let mut log = local.log;
     let end = plan.and_then(|plan| plan.log_end_offset).unwrap_or(log.log_end);
     // Recovery reads the missing epochs from the batches.
-    let lacks_epochs = local.is_recovered && log.epochs.latest().is_none() && end > log.log_start;
+    let lacks_epochs = local.needs_recovery && log.epochs.latest().is_none() && end > log.log_start;
     if lacks_epochs || end > log.log_end {
         return None;
     }
     let start = plan.and_then(|plan| plan.log_start_offset);
-    (log.log_start, log.log_end) = (start.unwrap_or(log.log_start).min(end), end);
+    log.log_start = start.unwrap_or(log.log_start).min(end);
+    log.log_end = end;
     log.epochs.truncate_from_end(end);
     log.high_watermark = log.high_watermark.map(|at| at.min(end));
     Some(log)
 }
 
 /// Returns the loss of a follower that truncates to its leader as in `forecast`, or `None` if it does not truncate.
-fn entry_of(
+fn truncation_loss(
     partition: &TopicPartition,
     forecast: &TruncationForecast,
     plan: Option<&PartitionPlan>,
@@ -609,24 +613,23 @@ fn entry_of(
     let end = forecast.log_end;
     let records = if forecast.is_expired() { forecast.records } else { forecast.unexpired_records() };
     let first = Offset(end.0.saturating_sub_unsigned(records));
+    // A producer that got no acknowledgement sends its records again, to the new leader.
     let may_be_resent = plan.and_then(|plan| plan.high_watermark).is_some_and(|watermark| watermark <= first);
-    let (state, other_copies) = match forecast.cause? {
-        _ if forecast.is_expired() => (RecordState::Expired, OtherCopies::None),
-        TruncationCause::HighWatermark => (RecordState::Valid, OtherCopies::Unknown),
-        // A producer that got no acknowledgement sends its records again, to the new leader.
-        _ if may_be_resent => (RecordState::Valid, OtherCopies::Unknown),
-        // Any other replica that has these records truncates them too.
-        _ => (RecordState::Valid, OtherCopies::None),
-    };
+    let may_have_copy = matches!(forecast.cause?, TruncationCause::HighWatermark) || may_be_resent;
+    let state = if forecast.is_expired() { RecordState::Expired } else { RecordState::Valid };
+    // Truncating to the high watermark does not show that the leader lacks the records. In the other cases, any replica
+    // that has them truncates them too, so only a resend can leave a copy.
+    let other_copies = if may_have_copy && !forecast.is_expired() { OtherCopies::Unknown } else { OtherCopies::None };
     let name = partition.to_string();
     let range = (Some(first), Some(end));
     let entry = LossEntry::new(&name, range, LossCause::StartupTruncation, state);
+    // The offsets count the records only in a *dense* log, where every offset holds one.
     let is_exact = plan.is_some_and(|plan| plan.log_end_offset.is_some() && is_dense(plan));
     // The size of a part of a segment is unknown, so only a log that is deleted whole has one.
-    let whole = if state == RecordState::Expired { plan } else { None };
+    let wholly_deleted = if state == RecordState::Expired { plan } else { None };
     Some(LossEntry {
         count: if is_exact { Count::Exact(records) } else { entry.count },
-        bytes: whole.map_or(0, |log| log.segments.iter().map(|segment| segment.bytes).sum()),
+        bytes: wholly_deleted.map_or(0, |log| log.segments.iter().map(|segment| segment.bytes).sum()),
         other_copies,
         ..entry
     })
@@ -640,7 +643,7 @@ pub(crate) fn name_split_transactions(host: &Host, plan: &RecoveryPlan, account:
         log_dirs.extend(shortened.map(|log| (&log.dir_name, &dir.path)));
     }
     let may_read_batches = host.broker_state.is_down() && !host.skips_batches();
-    let mut budget = if may_read_batches { MAX_READ_BYTES } else { 0 };
+    let mut budget = if may_read_batches { MAX_TRANSACTION_BYTES } else { 0 };
     for entry in &mut account.entries {
         if entry.cause != LossCause::Plan || entry.state != RecordState::Valid {
             continue;
@@ -669,7 +672,7 @@ mod tests {
                 epoch: None,
                 cause: Some(TruncationCause::LeaderStartsBehind),
             };
-            let entry = entry_of(&TopicPartition::new("orders", 0), &forecast, None).unwrap();
+            let entry = truncation_loss(&TopicPartition::new("orders", 0), &forecast, None).unwrap();
             (entry.state, entry.first_offset)
         };
         assert_eq!(entry(500), (RecordState::Expired, Some(Offset(0))));

@@ -6,10 +6,10 @@
 use std::path::{Path, PathBuf};
 
 use super::location_options;
-use crate::disk::{Volume, pool_of, tree_usage};
+use crate::disk::{Volume, pool_id_of, tree_usage};
 use crate::engine::{
-    ApplyObstacle, DraftPlan, EngineError, PlanBackup, Save, Shortage, UndoOrder, backup_on_volume,
-    copied_backup_bytes, list_backups, plan_undo, undo_order,
+    ApplyObstacle, DraftPlan, EngineError, FirstUndos, QuarantineEntry, SegmentSave, SpaceShortage,
+    backup_fit_on_volume, copied_backup_bytes, find_first_undos, list_backups, plan_undo,
 };
 use crate::host::pod::Pod;
 use crate::observe::spare_memory;
@@ -17,30 +17,28 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{BackupFit, BackupHeadroom, RecoveryPlan, SpaceLimit, WayBack};
 use crate::present::command_line::short_hash;
 use crate::present::offline::review::{backup_limit_text, undo_first_text};
-use crate::settings::{is_tmpfs, own_variable};
+use crate::settings::{is_tmpfs, own_env_variable};
 use crate::terms::{CommandLine, Order as _};
 
 /// Compares the backup of `plan` with every limit of its quarantine.
-pub(crate) fn backup_evidence(context: &Context, plan: &RecoveryPlan) -> Vec<BackupFit> {
+pub(crate) fn measure_backup_fit(context: &Context, plan: &RecoveryPlan) -> Vec<BackupFit> {
     let Some(dir) = plan.backup_dir() else {
         return Vec::new();
     };
-    let mut evidence = under_container_limits(context, plan);
-    evidence.extend(backup_on_volume(plan, dir, context.state_path()));
-    evidence
+    let mut fits = fits_of_container_limits(context, plan);
+    fits.extend(backup_fit_on_volume(plan, dir, context.state_path()));
+    fits
 }
 
 /// Refuses a backup that its volume would take, but that would get the container killed or evicted.
 pub(super) fn check_container_limits(context: &Context, plan: &RecoveryPlan) -> Result<(), ApplyObstacle> {
-    let WayBack::NoRoom(dir, fit) = plan.way_back(&under_container_limits(context, plan)) else {
+    let WayBack::NoRoom(dir, fit) = plan.way_back(&fits_of_container_limits(context, plan)) else {
         return Ok(());
     };
+    let limit = backup_limit_text(dir, fit);
     Err(ApplyObstacle {
-        text: format!(
-            "{}: move it with --quarantine DIR, or keep no backup with --quarantine none",
-            backup_limit_text(dir, fit)
-        ),
-        shortage: Some(Shortage { path: dir.to_owned(), bytes: fit.needed - fit.room.bytes }),
+        text: format!("{limit}: move it with --quarantine DIR, or keep no backup with --quarantine none"),
+        shortage: Some(SpaceShortage { path: dir.to_owned(), bytes: fit.needed - fit.headroom.bytes }),
     })
 }
 
@@ -50,34 +48,34 @@ pub(crate) fn usable_bytes(context: &Context, dir: &Path, free: u64) -> u64 {
 }
 
 /// Compares the bytes that the backup of `plan` must copy with each limit of the pod or of the memory.
-fn under_container_limits(context: &Context, plan: &RecoveryPlan) -> Vec<BackupFit> {
+fn fits_of_container_limits(context: &Context, plan: &RecoveryPlan) -> Vec<BackupFit> {
     let Some(dir) = plan.backup_dir() else {
         return Vec::new();
     };
     let mut limits = container_limits(context, dir);
     // Log dirs in the same tmpfs already take the memory, and their backup is made of hard links.
-    if plan.log_dirs.iter().all(|log_dir| pool_of(&log_dir.path) == pool_of(existing_part(dir))) {
-        limits.retain(|room| room.limit != SpaceLimit::Memory);
+    if plan.log_dirs.iter().all(|log_dir| pool_id_of(&log_dir.path) == pool_id_of(existing_ancestor(dir))) {
+        limits.retain(|headroom| headroom.limit != SpaceLimit::Memory);
     }
     if limits.is_empty() {
         return Vec::new();
     }
     let mut needed = copied_backup_bytes(plan, dir);
-    if limits.iter().any(|room| needed > room.bytes) {
+    if limits.iter().any(|headroom| needed > headroom.bytes) {
         // What an interrupted job of this plan has copied is counted as used already.
         let hash = DraftPlan::of(plan.clone()).hash();
         needed = needed.saturating_sub(tree_usage(&dir.join(hash)).allocated);
     }
-    limits.into_iter().map(|room| BackupFit { needed, room }).collect()
+    limits.into_iter().map(|headroom| BackupFit { needed, headroom }).collect()
 }
 
-/// Returns the limits on files in `dir` that its file system does not show.
+/// Returns the limits on files in `dir` that its file system does not show. The state dir may use them up too.
 fn container_limits(context: &Context, dir: &Path) -> Vec<BackupHeadroom> {
-    let mut limits = match Pod::of_session() {
-        Some(pod) => pod.headroom(&resolved(dir), context.state_path().map(resolved).as_deref()),
-        None => unreadable_pod_limits(existing_part(dir)).iter().copied().map(BackupHeadroom::unknown).collect(),
+    let mut limits = match Pod::current() {
+        Some(pod) => pod.headroom(&resolve_links(dir), context.state_path().map(resolve_links).as_deref()),
+        None => unreadable_pod_limits(existing_ancestor(dir)).iter().copied().map(BackupHeadroom::unknown).collect(),
     };
-    if is_tmpfs(existing_part(dir)) {
+    if is_tmpfs(existing_ancestor(dir)) {
         match spare_memory(Path::new("/")) {
             Ok(Some(bytes)) => limits.push(BackupHeadroom { limit: SpaceLimit::Memory, bytes, is_measured: true }),
             Ok(None) => {}
@@ -87,56 +85,53 @@ fn container_limits(context: &Context, dir: &Path) -> Vec<BackupHeadroom> {
     limits
 }
 
-/// Returns the limits that may apply to `dir` in a pod whose JSON krescue does not have, such as a rescue pod.
+/// Returns the limits that may apply to `dir` in a pod that `kubectl krescue` has not described, such as a rescue pod.
 fn unreadable_pod_limits(dir: &Path) -> &'static [SpaceLimit] {
-    const BOTH: &[SpaceLimit] = &[SpaceLimit::EphemeralStorage, SpaceLimit::EmptyDir];
-    if own_variable("KUBERNETES_SERVICE_HOST").is_none() {
+    if own_env_variable("KUBERNETES_SERVICE_HOST").is_none() {
         return &[];
     }
     match Volume::of(dir) {
         Ok(volume) if !volume.is_pod_storage() => &[],
         Ok(volume) if volume.mount_point == Path::new("/") => &[SpaceLimit::EphemeralStorage],
-        _ => BOTH,
+        _ => &[SpaceLimit::EphemeralStorage, SpaceLimit::EmptyDir],
     }
 }
 
-fn existing_part(dir: &Path) -> &Path {
+fn existing_ancestor(dir: &Path) -> &Path {
     dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."))
 }
 
 /// Resolves the links in a path whose last parts need not exist.
-fn resolved(dir: &Path) -> PathBuf {
-    let existing = existing_part(dir);
+fn resolve_links(dir: &Path) -> PathBuf {
+    let existing = existing_ancestor(dir);
     let rest = dir.strip_prefix(existing).unwrap_or(dir);
     existing.canonicalize().map_or_else(|_| dir.to_owned(), |real| real.join(rest))
 }
 
 /// Returns the age of a backup in seconds, or 0 if its time is in the future.
-pub(crate) fn age_seconds(context: &Context, backup: &PlanBackup) -> u64 {
-    u64::try_from(context.now.0.saturating_sub(backup.at.0) / 1000).unwrap_or(0)
+pub(crate) fn age_seconds(context: &Context, backup: &QuarantineEntry) -> u64 {
+    u64::try_from(context.now.0.saturating_sub(backup.created_at.0) / 1000).unwrap_or(0)
 }
 
 /// Returns the backups whose plan hash starts with `prefix` and that are older than `older_than` seconds.
-pub(crate) fn select(
+pub(crate) fn select_backups(
     context: &Context,
     prefix: Option<&str>,
     older_than: Option<u64>,
-) -> Result<Vec<PlanBackup>, OpError> {
+) -> Result<Vec<QuarantineEntry>, OpError> {
     let state_dir = &context.state_dir()?.value;
     let mut backups = list_backups(state_dir, context.now)?;
-    for save in Save::list(state_dir) {
-        backups.push(save.as_backup()?);
+    for save in SegmentSave::list(state_dir) {
+        backups.push(save.to_entry()?);
     }
-    backups.order_by_key(|backup| backup.at);
+    backups.order_by_key(|backup| backup.created_at);
     if let Some(prefix) = prefix {
-        backups.retain(|backup| backup.plan.starts_with(prefix));
+        backups.retain(|backup| backup.id.starts_with(prefix));
         if backups.is_empty() {
+            let list = CommandLine::quarantine_list().with(&location_options(context));
             return Err(OpError::refused(format!("the quarantine has no backup of plan {prefix}"))
                 .code(ErrorCode::PlanNotFound)
-                .hint(format!(
-                    "List the backups: {}",
-                    CommandLine::quarantine_list().with(&location_options(context))
-                )));
+                .hint(format!("List the backups: {list}")));
         }
     }
     if let Some(seconds) = older_than {
@@ -146,9 +141,9 @@ pub(crate) fn select(
 }
 
 /// Returns the plan to undo first, for each plan that only later plans block.
-pub(crate) fn blocked_plans(context: &Context) -> Result<UndoOrder, OpError> {
+pub(crate) fn blocked_plans(context: &Context) -> Result<FirstUndos, OpError> {
     let state_dir = &context.state_dir()?.value;
-    Ok(undo_order(state_dir, &list_backups(state_dir, context.now)?))
+    Ok(find_first_undos(state_dir, &list_backups(state_dir, context.now)?))
 }
 
 /// Returns the plan that must be undone before the one whose hash starts with `prefix`.

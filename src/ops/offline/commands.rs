@@ -1,6 +1,7 @@
 //! Builds the command line of a `Request` for a stopped broker, and of what krescue suggests next: apply, resume, undo.
 //!
-//! Each can be pasted, and finds the same broker and state dir again.
+//! Each can be pasted, and finds the same broker and state dir again. A long list of partitions is kept in the state
+//! dir as a *saved list*, which a command names as `@HASH`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -16,21 +17,23 @@ use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::{SalvageChoices, TransactionOutcome};
 use crate::plan::{OnLoss, RecoveryPlan, Verdict};
 use crate::present::cleanup::cleanup_command;
-use crate::present::command_line::{command_of, hand_over_value, short_hash, truncation};
+use crate::present::command_line::{command_of, hand_over_value, short_hash, truncate_command};
 use crate::present::offline::repair_options::option_name;
-use crate::present::offline::request::{MetadataAction, MetadataInputs, REST_BEST, RecoverRequest, Request, Rest};
+use crate::present::offline::request::{
+    MetadataAction, MetadataInputs, REST_BEST, RecoverRequest, Request, UnnamedPartitions,
+};
 use crate::settings::{QuarantineSetting, SettingSource, Sourced, broker_login};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Evacuate, MetadataPlan, Recover, Salvage, Verify};
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, TopicPartition};
 
 impl Request {
-    /// Returns the partitions that its command names one by one, unless they are a saved list.
-    pub(crate) fn listed(&self) -> BTreeSet<TopicPartition> {
+    /// Returns the partitions that its command names. If they are many, it names their saved list instead.
+    pub(crate) fn named_partitions(&self) -> BTreeSet<TopicPartition> {
         match self {
-            Self::Recover(recovery) => recovery.set_aside(),
+            Self::Recover(recovery) => recovery.set_aside_partitions(),
             Self::RebuildIndexes(partitions, _) => partitions.iter().cloned().collect(),
-            Self::Cleanup(cleanup) => names::moved_by(&cleanup.choices.rows),
+            Self::Cleanup(cleanup) => names::partitions_moved_by(&cleanup.choices.rows),
             _ => BTreeSet::new(),
         }
     }
@@ -41,24 +44,25 @@ impl Request {
 
     /// Returns the command that makes the same plan again, without `--apply`.
     pub(crate) fn command_line(&self, context: &Context) -> CommandLine {
-        let line = self.with_choices().with(&planning_options(context));
-        let refuses_backup = matches!(self, Self::Cleanup(cleanup) if cleanup.copies == BackupChoice::None);
-        let quarantine = flag(context.settings.quarantine.as_ref());
-        let place = if self.takes_quarantine() && !refuses_backup { quarantine.map(quarantine_argument) } else { None };
-        place.into_iter().fold(line, CommandLine::quarantine)
+        let line = self.subcommand_with_choices().with(&planning_options(context));
+        let refuses_backup = matches!(self, Self::Cleanup(cleanup) if cleanup.backup == BackupChoice::None);
+        match value_of_flag(context.settings.quarantine.as_ref()) {
+            Some(place) if self.takes_quarantine() && !refuses_backup => line.quarantine(quarantine_argument(place)),
+            _ => line,
+        }
     }
 
     /// Returns the subcommand with the arguments that say what it works on. With these, it accepts the hash of its plan.
     pub(crate) fn subcommand(&self) -> CommandLine {
         match self {
             Self::Recover(recovery) => recovery.subcommand().build(),
-            Self::Truncate { partition, target, .. } => truncation(partition, *target).build(),
+            Self::Truncate { partition, target, .. } => truncate_command(partition, *target).build(),
             Self::Salvage(partition, _) => CommandLine::salvage().partition(partition).build(),
             Self::Fix => CommandLine::preflight().fix().build(),
             Self::RebuildIndexes(..) => CommandLine::verify().fix().build(),
             Self::Cleanup(cleanup) => {
                 let mut cleanup = cleanup.clone();
-                if let Some(name) = names::name_of(&self.listed()) {
+                if let Some(name) = names::saved_list_name(&self.named_partitions()) {
                     cleanup.choices.rows = vec![RowName::Move(name)];
                 }
                 cleanup_command(&cleanup).build()
@@ -66,12 +70,12 @@ impl Request {
             Self::Move { partition, to } => CommandLine::move_replica().partition(partition).to(to).build(),
             Self::Evacuate(request) => request.subcommand().build(),
             Self::Undo(plan) => CommandLine::undo().plan(short_hash(plan)).build(),
-            Self::AcceptLoss | Self::Balance { .. } | Self::Metadata(..) => self.kind_of_command().into(),
+            Self::AcceptLoss | Self::Balance { .. } | Self::Metadata(..) => self.subcommand_kind().into(),
         }
     }
 
     /// Returns [`Self::subcommand`] with the options that shape the plan.
-    fn with_choices(&self) -> CommandLine {
+    fn subcommand_with_choices(&self) -> CommandLine {
         match self {
             Self::Recover(recovery) => recovery
                 .subcommand()
@@ -80,7 +84,7 @@ impl Request {
                 .each(&recovery.from, |line, dir| line.from(dir.display()))
                 .each(recovery.decision_values(), Builder::<Recover>::decide)
                 .build(),
-            Self::Truncate { partition, target, hand_over } => truncation(partition, *target)
+            Self::Truncate { partition, target, hand_over } => truncate_command(partition, *target)
                 .each(*hand_over, |line, mode| line.hand_over(hand_over_value(mode)))
                 .build(),
             Self::Salvage(partition, choices) => salvage_command(partition, choices),
@@ -89,7 +93,7 @@ impl Request {
                 .each(&request.from, |line, dir| line.from(dir.display()))
                 .when(request.no_other_copy, Builder::<Evacuate>::no_other_copy)
                 .build(),
-            Self::RebuildIndexes(partitions, _) => verifying(CommandLine::verify().fix(), partitions).build(),
+            Self::RebuildIndexes(partitions, _) => add_partitions(CommandLine::verify().fix(), partitions).build(),
             Self::Balance { tolerance } if *tolerance != DEFAULT_TOLERANCE => {
                 CommandLine::balance().tolerance(tolerance.to_string()).build()
             }
@@ -100,32 +104,32 @@ impl Request {
 }
 
 impl RecoverRequest {
-    /// Returns the values of `--decide`, such as `orders-0=salvage`. To keep the command short, it puts `rest=best` for
-    /// the decisions that krescue found best, and the name of a saved list for many set-aside partitions.
+    /// Returns the values of `--decide`, such as `orders-0=salvage`. For brevity, `rest=best` replaces the decisions
+    /// that krescue found best, and a saved list names the replicas that are *set aside* (moved to the quarantine).
     fn decision_values(&self) -> Vec<String> {
-        let mut listed: Vec<_> = self.decisions.iter().collect();
+        let mut spelled_out: Vec<_> = self.decisions.iter().collect();
         let decided: BTreeSet<_> = self.decisions.iter().map(|(partition, _)| partition).collect();
         // `rest=best` would be wrong if the operator has removed one of those decisions in the dashboard's form.
-        if let Rest::Found(best) = &self.rest
+        if let UnnamedPartitions::Found(best) = &self.unnamed
             && best.keys().all(|partition| decided.contains(partition))
         {
-            listed.retain(|(partition, choice)| best.get(partition) != Some(choice));
+            spelled_out.retain(|(partition, choice)| best.get(partition) != Some(choice));
         }
-        let has_rest = self.rest == Rest::Best || listed.len() < self.decisions.len();
-        let set_aside = names::name_of(&self.set_aside());
-        listed.retain(|(_, choice)| set_aside.is_none() || *choice != OnLoss::SetAside);
+        let has_rest = self.unnamed == UnnamedPartitions::Best || spelled_out.len() < self.decisions.len();
+        let set_aside = names::saved_list_name(&self.set_aside_partitions());
+        spelled_out.retain(|(_, choice)| set_aside.is_none() || *choice != OnLoss::SetAside);
         let set_aside = set_aside.map(|list| format!("{list}={}", option_name(OnLoss::SetAside)));
-        let values = listed.iter().map(|(partition, choice)| format!("{partition}={}", option_name(*choice)));
+        let values = spelled_out.iter().map(|(partition, choice)| format!("{partition}={}", option_name(*choice)));
         values.chain(set_aside).chain(has_rest.then(|| REST_BEST.to_owned())).collect()
     }
 
-    fn set_aside(&self) -> BTreeSet<TopicPartition> {
-        let chosen = self.decisions.iter().filter(|decision| decision.1 == OnLoss::SetAside);
-        chosen.map(|decision| decision.0.clone()).collect()
+    fn set_aside_partitions(&self) -> BTreeSet<TopicPartition> {
+        let chosen = self.decisions.iter().filter(|(_, choice)| *choice == OnLoss::SetAside);
+        chosen.map(|(partition, _)| partition.clone()).collect()
     }
 
     fn subcommand(&self) -> Builder<Recover> {
-        let (names, list) = selection(&self.partitions);
+        let (names, list) = partition_arguments(&self.partitions);
         CommandLine::recover()
             .when(self.distrusts_marker, Builder::<Recover>::distrust_marker)
             .each(names, Builder::<Recover>::name)
@@ -133,15 +137,14 @@ impl RecoverRequest {
     }
 }
 
-/// Returns the command that continues a stopped verification of `partitions`.
 pub(crate) fn resume_verification(context: &Context, partitions: &[TopicPartition]) -> CommandLine {
-    let line = verifying(CommandLine::verify(), partitions);
-    let place = flag(context.settings.quarantine.as_ref()).map(quarantine_argument);
+    let line = add_partitions(CommandLine::verify(), partitions);
+    let place = value_of_flag(context.settings.quarantine.as_ref()).map(quarantine_argument);
     line.each(place, Builder::<Verify>::quarantine).resume().with(&planning_options(context))
 }
 
-fn verifying(line: Builder<Verify>, partitions: &[TopicPartition]) -> Builder<Verify> {
-    let (names, list) = selection(partitions);
+fn add_partitions(line: Builder<Verify>, partitions: &[TopicPartition]) -> Builder<Verify> {
+    let (names, list) = partition_arguments(partitions);
     line.each(names, Builder::<Verify>::name).each(list, Builder::<Verify>::partition)
 }
 
@@ -181,16 +184,16 @@ fn metadata_command(action: MetadataAction, sources: &MetadataInputs) -> Command
 fn quarantine_argument(place: &QuarantineSetting) -> String {
     match place {
         QuarantineSetting::Dir(dir) => dir.display().to_string(),
-        QuarantineSetting::None => "none".to_owned(),
+        QuarantineSetting::Disabled => "none".to_owned(),
     }
 }
 
 /// Returns the positional names that select `partitions`, or else the value of `--partition`.
-fn selection(partitions: &[TopicPartition]) -> (Vec<String>, Option<String>) {
+fn partition_arguments(partitions: &[TopicPartition]) -> (Vec<String>, Option<String>) {
     if partitions.is_empty() {
         return (Vec::new(), None);
     }
-    let saved = names::name_of(&partitions.iter().cloned().collect());
+    let saved = names::saved_list_name(&partitions.iter().cloned().collect());
     if let Some(names) = saved.map(|name| vec![name]).or_else(|| topic_arguments(partitions)) {
         return (names, None);
     }
@@ -212,34 +215,38 @@ pub(crate) fn global_arguments(context: &Context) -> Vec<String> {
     planning_options(context).arguments()
 }
 
-/// Returns the options of this run that another inspection needs.
+/// Returns the options of this run that another inspection needs: the location, Kafka's version, and topic settings.
 pub(crate) fn repeated_options(context: &Context) -> GlobalOptions {
     let settings = &context.settings;
-    let options = with_version(context, flag(settings.kafka_version.as_ref()).copied());
-    path(settings.topic_config.as_ref()).fold(options, GlobalOptions::topic_config)
+    let options = location_and_version(context, value_of_flag(settings.kafka_version.as_ref()).copied());
+    path_from_flag(settings.topic_config_file.as_ref()).fold(options, GlobalOptions::topic_config)
 }
 
 /// Returns only the options that select the broker and the state dir.
 pub(crate) fn location_options(context: &Context) -> GlobalOptions {
     let settings = &context.settings;
-    let options = path(settings.config.as_ref()).fold(GlobalOptions::default(), GlobalOptions::config);
+    let options = path_from_flag(settings.config_file.as_ref()).fold(GlobalOptions::default(), GlobalOptions::config);
     let options = chosen_node().into_iter().fold(options, GlobalOptions::node);
-    let options = path(settings.state_dir.as_ref()).fold(options, GlobalOptions::state_dir);
-    flag(settings.log_dirs.as_ref()).into_iter().map(|dirs| dir_list(dirs)).fold(options, GlobalOptions::log_dirs)
+    let options = path_from_flag(settings.state_dir.as_ref()).fold(options, GlobalOptions::state_dir);
+    value_of_flag(settings.log_dirs.as_ref())
+        .into_iter()
+        .map(|dirs| dir_list(dirs))
+        .fold(options, GlobalOptions::log_dirs)
 }
 
-fn with_version(context: &Context, version: Option<KafkaVersion>) -> GlobalOptions {
+fn location_and_version(context: &Context, version: Option<KafkaVersion>) -> GlobalOptions {
     version.into_iter().fold(location_options(context), GlobalOptions::kafka_version)
 }
 
-fn path(setting: Option<&Sourced<PathBuf>>) -> impl Iterator<Item = std::path::Display<'_>> {
-    flag(setting).into_iter().map(|path| path.display())
+fn path_from_flag(setting: Option<&Sourced<PathBuf>>) -> impl Iterator<Item = std::path::Display<'_>> {
+    value_of_flag(setting).into_iter().map(|path| path.display())
 }
 
-/// Returns the command that applies the stored `plan` of `request`.
+/// Returns the command that applies the stored plan `hash`. It repeats `--kafka-version` if the plan depends on it.
 pub(crate) fn apply_command(context: &Context, request: &Request, plan: &RecoveryPlan, hash: &str) -> String {
-    let version = if plan.needs_kafka_version() { flag(context.settings.kafka_version.as_ref()) } else { None };
-    request.subcommand().with(&with_version(context, version.copied())).apply_hash(short_hash(hash)).to_string()
+    let version =
+        if plan.needs_kafka_version() { value_of_flag(context.settings.kafka_version.as_ref()) } else { None };
+    request.subcommand().with(&location_and_version(context, version.copied())).apply_hash(short_hash(hash)).to_string()
 }
 
 /// Returns the command that shows how the applied plan `hash` would be undone.
@@ -260,11 +267,10 @@ pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Optio
     })
 }
 
-/// Returns the command that resumes the interrupted apply of `plan`.
 pub(crate) fn resume_command(context: &Context, plan: &RecoveryPlan, hash: &str) -> String {
     // The stored copy of the plan may have been made with a guess, which the interrupted apply had confirmed.
     let is_guess = plan.needs_kafka_version() && plan.is_version_guessed;
-    let options = with_version(context, is_guess.then_some(plan.kafka_version));
+    let options = location_and_version(context, is_guess.then_some(plan.kafka_version));
     command_of(plan).with(&options).apply_hash(short_hash(hash)).to_string()
 }
 
@@ -284,7 +290,7 @@ pub(crate) fn killed_job_advice(context: &Context, state_dir: &Path, spec: &JobS
 }
 
 /// Returns the value of a setting if a flag set it. Other sources apply to the next command by themselves.
-pub(super) fn flag<T>(setting: Option<&Sourced<T>>) -> Option<&T> {
+pub(super) fn value_of_flag<T>(setting: Option<&Sourced<T>>) -> Option<&T> {
     let setting = setting.filter(|setting| matches!(setting.source, SettingSource::Flag { .. }))?;
     Some(&setting.value)
 }

@@ -1,14 +1,15 @@
 //! Plans an *evacuation*, which copies the partitions of a failing log dir (the source) to other dirs (the targets).
 //!
 //! It takes up to two plans. The first copies what can be read. The second *salvages* the copies that lack bytes, which
-//! rewrites each around its damage.
+//! rewrites each around its damage. For the second, krescue inspects the broker again with a `--log-dirs` that omits
+//! the source. `replaced_log_dirs` then holds the log dirs of the broker's configuration.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::prepare::OfflinePlanner;
 use super::salvage::check_salvaged;
-use super::spec::{cannot, first_failure, salvage_only_spec};
+use super::spec::{action_refusal, first_failure, salvage_only_spec};
 use crate::disk::{RealStorage, Storage as _, Volume, watch_log_dirs};
 use crate::engine::{DraftPlan, EvacuationSpec, plan_evacuation, stamps_of};
 use crate::format::file_name::{DirName, LOCK, META_PROPERTIES};
@@ -18,10 +19,10 @@ use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
 use crate::host::startup::is_dynamic_controller;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::volumes::usage::cordoned;
+use crate::ops::volumes::usage::cordoned_dirs;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
-use crate::plan::evacuation::{evacuation_command, unsalvaged};
+use crate::plan::evacuation::{evacuation_command, unsalvaged_segments};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::offline::has_work;
 use crate::present::offline::request::EvacuationRequest;
@@ -31,14 +32,14 @@ use crate::terms::command_line::grammar::Evacuate;
 use crate::terms::{CommandLine, Placeholder, TopicPartition, shell};
 
 /// The directories of a request, spelled as in the broker's configuration if it has them.
-struct Dirs {
+struct EvacuationDirs {
     source: PathBuf,
     targets: Vec<PathBuf>,
     /// The configured log dirs without the source.
     others: Vec<PathBuf>,
 }
 
-fn invalid(text: String) -> OpError {
+fn invalid_dir(text: String) -> OpError {
     OpError::usage(text).code(ErrorCode::LogDirInvalid)
 }
 
@@ -47,45 +48,45 @@ impl EvacuationRequest {
         evacuation_command(&self.source, self.targets.iter().map(PathBuf::as_path))
     }
 
-    /// Checks whether `plan` is one that this request can make.
-    pub(super) fn has_made(&self, plan: &RecoveryPlan) -> bool {
-        let Some(made) = plan.evacuation() else {
+    /// Checks whether `plan` is one that this request can make: its copy, or the salvage of an evacuated copy.
+    pub(super) fn could_make(&self, plan: &RecoveryPlan) -> bool {
+        let Some(evacuation) = plan.evacuation() else {
             return plan.salvages_copy();
         };
         let real = |dir: &Path| real_path(&absolute(dir));
         let given: BTreeSet<_> = self.targets.iter().map(|target| real(target)).collect();
-        real(&made.source.path) == real(&self.source)
-            && (given.is_empty() || given == made.targets().map(real).collect())
+        real(&evacuation.source.path) == real(&self.source)
+            && (given.is_empty() || given == evacuation.targets().map(real).collect())
     }
 
     /// Resolves the request's dirs. Without named targets, it takes every writable, uncordoned log dir on another
     /// device.
-    fn dirs(&self, host: &Host) -> Result<Dirs, OpError> {
+    fn resolve_dirs(&self, host: &Host) -> Result<EvacuationDirs, OpError> {
         let configured = &host.candidate.broker.log_dirs.value;
-        let spelled = |dir: &Path| {
+        let as_configured = |dir: &Path| {
             let dir = absolute(dir);
-            let mut known = configured.iter().chain(&host.candidate.replaced_log_dirs);
-            let same = known.find(|known_dir| **known_dir == dir || real_path(known_dir) == real_path(&dir));
+            let mut all_dirs = configured.iter().chain(&host.candidate.replaced_log_dirs);
+            let same = all_dirs.find(|known_dir| **known_dir == dir || real_path(known_dir) == real_path(&dir));
             same.cloned().unwrap_or(dir)
         };
-        let source = spelled(&self.source);
+        let source = as_configured(&self.source);
         let others: Vec<_> = configured.iter().filter(|dir| **dir != source).cloned().collect();
         let mut targets: Vec<PathBuf> = Vec::new();
-        for target in self.targets.iter().map(|target| spelled(target)) {
+        for target in self.targets.iter().map(|target| as_configured(target)) {
             if targets.iter().all(|earlier| real_path(earlier) != real_path(&target)) {
                 targets.push(target);
             }
         }
-        let closed = cordoned(host, host.topics().image.as_deref(), &others);
+        let cordoned_dirs = cordoned_dirs(host, host.topics().image.as_deref(), &others);
         if targets.is_empty() {
             let device =
                 |dir: &Path| Volume::of(dir).ok().filter(|volume| !volume.read_only).map(|volume| volume.device);
-            let usable = others.iter().filter(|dir| host.log_dirs.contains(dir) && !closed.contains(dir));
+            let usable = others.iter().filter(|dir| host.log_dirs.contains(dir) && !cordoned_dirs.contains(dir));
             let usable = usable.filter(|dir| device(dir).is_some_and(|own_device| Some(own_device) != device(&source)));
             targets.extend(usable.cloned());
         }
         if targets.is_empty() {
-            let except = if closed.is_empty() { "" } else { " that is not cordoned" };
+            let except = if cordoned_dirs.is_empty() { "" } else { " that is not cordoned" };
             return Err(OpError::refused(format!("the broker has no other log dir on a writable disk{except}"))
                 .code(ErrorCode::LogDirInvalid)
                 .hint(format!(
@@ -93,19 +94,20 @@ impl EvacuationRequest {
                     CommandLine::evacuate().dir(&source).to(Placeholder::Dir)
                 )));
         }
-        Ok(Dirs { source, targets, others })
+        Ok(EvacuationDirs { source, targets, others })
     }
 
-    /// Returns the options that show the broker as it is after the evacuation, if copies wait for their salvage.
+    /// Returns the options for the second plan, with the targets in place of the source. Returns `None` if no copy
+    /// needs a salvage.
     pub(crate) fn salvage_context(&self, context: &Context, host: &Host) -> Option<Context> {
-        let dirs = self.dirs(host).ok()?;
+        let dirs = self.resolve_dirs(host).ok()?;
         dirs.targets.iter().flat_map(|target| unsalvaged_in(target)).next()?;
         let is_formatted = |dir: &PathBuf| dir.join(META_PROPERTIES).exists();
         let mut context = context.clone();
         let source = SettingSource::Flag { name: "--log-dirs" };
-        context.settings.log_dirs = Some(Sourced::new(dirs.afterwards(is_formatted), source));
-        if let (None, Some(path)) = (&context.settings.config, &host.candidate.broker.path) {
-            context.settings.config = Some(Sourced::new(path.clone(), SettingSource::Flag { name: "--config" }));
+        context.settings.log_dirs = Some(Sourced::new(dirs.log_dirs_afterwards(is_formatted), source));
+        if let (None, Some(path)) = (&context.settings.config_file, &host.candidate.broker.path) {
+            context.settings.config_file = Some(Sourced::new(path.clone(), SettingSource::Flag { name: "--config" }));
         }
         Some(context)
     }
@@ -114,9 +116,9 @@ impl EvacuationRequest {
     pub(super) fn plan(&self, planner: &mut OfflinePlanner<'_>) -> Result<DraftPlan, OpError> {
         let context = planner.context;
         let host = planner.host;
-        let dirs = self.dirs(host)?;
-        let is_switched = !host.candidate.broker.log_dirs.value.contains(&dirs.source);
-        let targets = dirs.targets.iter().filter(|target| is_switched && dirs.others.contains(target));
+        let dirs = self.resolve_dirs(host)?;
+        let is_source_removed = !host.candidate.broker.log_dirs.value.contains(&dirs.source);
+        let targets = dirs.targets.iter().filter(|target| is_source_removed && dirs.others.contains(target));
         let damaged: BTreeSet<_> = targets.flat_map(|target| unsalvaged_in(target)).collect();
         if damaged.is_empty() { dirs.plan_copy(context, host) } else { self.plan_salvage(planner, &dirs, &damaged) }
     }
@@ -124,51 +126,52 @@ impl EvacuationRequest {
     fn plan_salvage(
         &self,
         planner: &mut OfflinePlanner<'_>,
-        dirs: &Dirs,
+        dirs: &EvacuationDirs,
         damaged: &BTreeSet<TopicPartition>,
     ) -> Result<DraftPlan, OpError> {
         let mut spec = salvage_only_spec(planner.context, planner.host, damaged.clone())?;
         spec.salvage.from = self.from.as_deref().map(real_path);
         spec.salvage.no_other_copy = self.no_other_copy;
-        let mut made = planner.scan(spec)?;
-        if !has_work(&made.plan) {
-            planner.observer.on_scanned(&made.plan)?;
-            damaged.iter().try_for_each(|partition| check_salvaged(&made.plan, partition))?;
+        let mut draft = planner.scan(spec)?;
+        // If no copy can be salvaged, show the scan and fail with the reasons.
+        if !has_work(&draft.plan) {
+            planner.observer.on_scanned(&draft.plan)?;
+            damaged.iter().try_for_each(|partition| check_salvaged(&draft.plan, partition))?;
         }
         let candidate = &planner.host.candidate;
-        // Without the configuration, it is unknown whether that still has the source.
+        // Remind the operator to remove the source from `log.dirs` if the configuration still has it or is unknown.
         if candidate.broker.path.is_none() || candidate.replaced_log_dirs.contains(&dirs.source) {
             let has_metadata = |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
             let metadata_dir = dirs.targets.iter().find(|target| has_metadata(target) && has_metadata(&dirs.source));
-            add_config_change(&mut made.plan, planner.host, &dirs.others, metadata_dir);
+            add_config_change(&mut draft.plan, planner.host, &dirs.others, metadata_dir);
         }
-        Ok(made)
+        Ok(draft)
     }
 }
 
-impl Dirs {
+impl EvacuationDirs {
     fn plan_copy(&self, context: &Context, host: &Host) -> Result<DraftPlan, OpError> {
         if let Some(error) = watch_log_dirs(std::slice::from_ref(&self.source)).first() {
             return Err(OpError::refused(error.message())
                 .hint("Check the cable and the kernel log, and run the command again once the disk answers."));
         }
-        let identity = self.identity(host)?;
+        let meta_properties = self.read_identity(host)?;
         for target in &self.targets {
-            self.check_target(target, identity.as_ref(), host)?;
+            self.check_target(target, meta_properties.as_ref(), host)?;
         }
         let spec = EvacuationSpec {
             source: self.source.clone(),
             targets: self.targets.clone(),
-            others: self.others.iter().filter(|dir| host.log_dirs.contains(dir)).cloned().collect(),
-            identity,
+            other_log_dirs: self.others.iter().filter(|dir| host.log_dirs.contains(dir)).cloned().collect(),
+            meta_properties,
             is_dynamic_controller: is_dynamic_controller(&host.candidate.broker),
-            broker: host.spec(context),
+            plan_spec: host.plan_spec(context),
         };
         let mut draft = plan_evacuation(&RealStorage, &spec)?;
-        let after = self.afterwards(|dir| draft.used.contains(dir));
-        add_config_change(&mut draft.made.plan, host, &after, draft.metadata_dir.as_ref());
-        if draft.used.iter().any(|dir| self.others.contains(dir))
-            && let Some(dir) = draft.made.plan.log_dirs.first_mut()
+        let new_log_dirs = self.log_dirs_afterwards(|dir| draft.used_targets.contains(dir));
+        add_config_change(&mut draft.draft.plan, host, &new_log_dirs, draft.metadata_dir.as_ref());
+        if draft.used_targets.iter().any(|dir| self.others.contains(dir))
+            && let Some(dir) = draft.draft.plan.log_dirs.first_mut()
         {
             let text = "At the first start, Kafka can elect leaders before it knows the new place of the copies. A \
                         partition without another replica then has no leader.";
@@ -176,35 +179,36 @@ impl Dirs {
             dir.findings
                 .push(note.next(format!("After the start, run {} and follow its next step.", CommandLine::replicas())));
         }
-        match first_failure(&draft.made.plan) {
-            Some((name, cause)) if !has_work(&draft.made.plan) => Err(cannot("copy", name, cause)),
-            _ => Ok(draft.made),
+        match first_failure(&draft.draft.plan) {
+            Some((name, cause)) if !has_work(&draft.draft.plan) => Err(action_refusal("copy", name, cause)),
+            _ => Ok(draft.draft),
         }
     }
 
-    /// Returns `log.dirs` after the evacuation. It gains the new targets that are `used`.
-    fn afterwards(&self, used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
-        let new = self.targets.iter().filter(|target| !self.others.contains(target) && used(target));
+    /// Returns `log.dirs` after the evacuation. It gains the new targets that pass `is_used`.
+    fn log_dirs_afterwards(&self, is_used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
+        let new = self.targets.iter().filter(|target| !self.others.contains(target) && is_used(target));
         self.others.iter().chain(new).cloned().collect()
     }
 
     /// Returns the source's `meta.properties`, or else that of another log dir without its directory id.
-    fn identity(&self, host: &Host) -> Result<Option<MetaProperties>, OpError> {
-        let own = read_meta(&self.source);
+    fn read_identity(&self, host: &Host) -> Result<Option<MetaProperties>, OpError> {
+        let of_source = read_meta(&self.source);
         let candidate = &host.candidate;
-        let mut known = candidate.broker.log_dirs.value.iter().chain(&candidate.replaced_log_dirs);
-        if !known.any(|dir| *dir == self.source) && !own.as_ref().is_some_and(|meta| is_ours(meta, host)) {
+        let mut all_dirs = candidate.broker.log_dirs.value.iter().chain(&candidate.replaced_log_dirs);
+        let is_configured = all_dirs.any(|dir| *dir == self.source);
+        if !is_configured && !of_source.as_ref().is_some_and(|meta| has_broker_ids(meta, host)) {
             let dirs = candidate.log_dirs_text();
-            return Err(invalid(format!("{} is not a log dir of this broker", self.source.display()))
+            return Err(invalid_dir(format!("{} is not a log dir of this broker", self.source.display()))
                 .hint(format!("Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}")));
         }
         let of_other = || host.log_dirs.iter().find_map(|dir| read_meta(dir));
-        Ok(own.or_else(|| of_other().map(|meta| MetaProperties { directory_id: None, ..meta })))
+        Ok(of_source.or_else(|| of_other().map(|meta| MetaProperties { directory_id: None, ..meta })))
     }
 
     /// Refuses a `target` that overlaps another dir, or is neither a log dir of this broker nor an empty dir to format.
     fn check_target(&self, target: &PathBuf, identity: Option<&MetaProperties>, host: &Host) -> Result<(), OpError> {
-        let wrong = |why: &str| invalid(format!("--to {}: {why}", shell::quote(target)));
+        let refusal = |why: &str| invalid_dir(format!("--to {}: {why}", shell::quote(target)));
         let real = |dir: &Path| match (dir.parent(), dir.file_name()) {
             (Some(parent), Some(name)) if !dir.exists() => real_path(parent).join(name),
             _ => real_path(dir),
@@ -215,35 +219,34 @@ impl Dirs {
             target.starts_with(&other) || other.starts_with(&target)
         };
         if overlaps(&self.source) {
-            return Err(wrong("this is the source, or one of them contains the other"));
+            return Err(refusal("this is the source, or one of them contains the other"));
         }
         let mut others = self.others.iter().chain(&self.targets).filter(|dir| *dir != target);
         if let Some(other) = others.find(|dir| overlaps(dir)) {
-            return Err(wrong(&format!("this dir and {} are inside each other", other.display())));
+            return Err(refusal(&format!("this dir and {} are inside each other", other.display())));
         }
         if target.to_str().is_none_or(|text| text.contains(',')) {
-            return Err(wrong("log.dirs cannot hold this path"));
+            return Err(refusal("log.dirs cannot hold this path"));
         }
         if let Some(meta) = read_meta(target) {
             let is_same =
                 identity.is_none_or(|ours| (&ours.cluster_id, ours.node_id) == (&meta.cluster_id, meta.node_id));
-            return (is_same || is_ours(&meta, host))
-                .then_some(())
-                .ok_or_else(|| wrong("its meta.properties is that of another broker"));
+            let is_own_dir = is_same || has_broker_ids(&meta, host);
+            return if is_own_dir { Ok(()) } else { Err(refusal("its meta.properties is that of another broker")) };
         }
         let entries = match RealStorage.list(target) {
             Err(error) if error.is_not_found() && target.parent().is_some_and(Path::is_dir) => Vec::new(),
-            listed => listed.map_err(|error| wrong(&error.message()).hint("Check that its volume is mounted."))?,
+            listed => listed.map_err(|error| refusal(&error.message()).hint("Check that its volume is mounted."))?,
         };
         // An interrupted evacuation can have left these.
-        let is_own = |name: &str| name == LOCK || name.starts_with(".kafka_clean") || name.contains(".krescue");
-        if let Some(entry) = entries.iter().find(|entry| !is_own(&entry.name)) {
-            return Err(wrong(&format!("it has no valid meta.properties, and is not empty ({})", entry.name)).hint(
+        let is_temporary = |name: &str| name == LOCK || name.starts_with(".kafka_clean") || name.contains(".krescue");
+        if let Some(entry) = entries.iter().find(|entry| !is_temporary(&entry.name)) {
+            return Err(refusal(&format!("it has no valid meta.properties, and is not empty ({})", entry.name)).hint(
                 "Name a log dir of this broker, or an empty directory. On ext4, use a subdirectory of the mount point.",
             ));
         }
         if identity.is_none() {
-            return Err(wrong("no meta.properties shows the broker's ids, so krescue cannot format this dir")
+            return Err(refusal("no meta.properties shows the broker's ids, so krescue cannot format this dir")
                 .hint("Format it with kafka-storage.sh first."));
         }
         Ok(())
@@ -253,9 +256,10 @@ impl Dirs {
 /// Adds the finding that tells the operator to configure these `log_dirs`.
 fn add_config_change(plan: &mut RecoveryPlan, host: &Host, log_dirs: &[PathBuf], metadata_dir: Option<&PathBuf>) {
     let file = host.candidate.broker.path.as_deref();
-    let view = host.launch.view();
+    let view = host.launch.broker_view();
     let change = view.config_change(
-        (file.map(|file| view.path(file)).as_deref(), None),
+        // `None` stands for the unknown line number of `log.dirs` in that file.
+        (file.map(|file| view.broker_path(file)).as_deref(), None),
         log_dirs.iter().map(PathBuf::as_path),
         metadata_dir.map(PathBuf::as_path),
     );
@@ -266,7 +270,7 @@ fn add_config_change(plan: &mut RecoveryPlan, host: &Host, log_dirs: &[PathBuf],
 }
 
 /// Checks whether a log dir has the ids of the inspected broker. At least the node id must be known.
-fn is_ours(meta: &MetaProperties, host: &Host) -> bool {
+fn has_broker_ids(meta: &MetaProperties, host: &Host) -> bool {
     let cluster = &host.identity.cluster_id;
     meta.node_id.is_some() && meta.node_id == host.node_id() && (cluster.is_none() || *cluster == meta.cluster_id)
 }
@@ -280,12 +284,13 @@ fn absolute(dir: &Path) -> PathBuf {
 fn unsalvaged_in(log_dir: &Path) -> Vec<TopicPartition> {
     let entries = RealStorage.list(log_dir).unwrap_or_default();
     let damaged = entries.iter().filter_map(|entry| {
-        let name = Some(DirName::parse(&entry.name)).filter(|name| !name.is_cluster_metadata());
-        let DirName::Normal(partition) = name? else {
+        let name = DirName::parse(&entry.name);
+        if name.is_cluster_metadata() {
             return None;
-        };
+        }
+        let DirName::Normal(partition) = name else { return None };
         let files = stamps_of(&RealStorage.list(&log_dir.join(&entry.name)).ok()?);
-        unsalvaged(&files).next().map(|_| partition)
+        unsalvaged_segments(&files).next().map(|_| partition)
     });
     damaged.collect()
 }

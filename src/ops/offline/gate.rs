@@ -13,8 +13,8 @@ use std::path::PathBuf;
 use super::backups::check_container_limits;
 use super::store::log_dirs_of;
 use crate::disk::{BrokerUser, RealStorage, Volume, dirs_mounted_by_containers, users_in};
-use crate::engine::{ApplyObstacle, Shortage, audit_refusal, check_obstacles, read_follower_logs};
-use crate::host::launch::is_podman_silent;
+use crate::engine::{ApplyObstacle, SpaceShortage, audit_refusal, check_obstacles, read_follower_logs};
+use crate::host::launch::is_podman_unresponsive;
 use crate::host::{Host, HostAccess, HostBrokerState, VersionBasis, VersionChoice};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::service::hold_line;
@@ -41,7 +41,7 @@ pub(crate) struct Token {
 pub(crate) struct GateRefusal {
     pub(crate) error: OpError,
     /// Set if more free space would remove the cause.
-    pub(crate) shortage: Option<Shortage>,
+    pub(crate) shortage: Option<SpaceShortage>,
     /// Whether an attempt to apply the plan belongs in the audit log.
     is_audited: bool,
 }
@@ -54,22 +54,20 @@ impl From<OpError> for GateRefusal {
 
 impl From<ApplyObstacle> for GateRefusal {
     fn from(obstacle: ApplyObstacle) -> Self {
-        Self {
-            error: OpError::refused(obstacle.text).hint("Nothing was changed."),
-            shortage: obstacle.shortage,
-            is_audited: true,
-        }
+        let error = OpError::refused(obstacle.text).hint("Nothing was changed.");
+        Self { error, shortage: obstacle.shortage, is_audited: true }
     }
 }
 
-/// Returns the token for applying `plan`, which is stored under `hash`. A refusal by the host's policy or by the state of
-/// the disks is recorded in the audit log.
+/// Returns the token for applying `plan`, which is stored under `hash`. A refusal by the host's policy or by the state
+/// of the disks is recorded in the audit log.
 pub(crate) fn pass(
     context: &Context,
     host: &Host,
     (plan, hash): (&RecoveryPlan, &str),
     yes_to_all: bool,
 ) -> Result<Token, GateRefusal> {
+    // With `assumes_stop`, krescue only pretends that the broker is stopped, to preview the steps after a stop.
     if host.assumes_stop {
         let error = OpError::refused("the broker is not known to be stopped");
         return Err(error.code(ErrorCode::BrokerStateUnknown).into());
@@ -79,36 +77,38 @@ pub(crate) fn pass(
     if let Err(mut refusal) = check_plan(context, host, plan, yes_to_all) {
         if refusal.is_audited {
             let what = format!("plan {}", short_hash(hash));
-            refusal.error = audited(context, &what, refusal.error);
+            refusal.error = record_refusal(context, &what, refusal.error);
         }
         return Err(refusal);
     }
     // A plan for the metadata log depends on the quorum's voters, and one may have stopped since it was made.
     check_still_safe(context, host, plan)?;
-    check_copies(host, plan)?;
+    check_leaders_have_copies(host, plan)?;
     Ok(Token {
         plan: hash.to_owned(),
-        also_locked: locked_dirs(host, plan),
+        also_locked: dirs_to_lock(host, plan),
         undoes: plan.undoes.clone(),
         broker_user: broker_user(host),
         _sealed: (),
     })
 }
 
-/// Returns the refusal that an apply of `plan` would get now. It records nothing.
+/// Returns the refusal that an apply of `plan` would get now. It records nothing. `yes_to_all` is the flag
+/// `--yes-to-all`, which the host's policy may forbid.
 pub(crate) fn check_plan(
     context: &Context,
     host: &Host,
     plan: &RecoveryPlan,
     yes_to_all: bool,
 ) -> Result<(), GateRefusal> {
+    // A plan beside a running broker changes Kafka's files only in offline log dirs, but other files anywhere.
     if !plan.beside_broker {
         check_stopped(host)?;
     } else if !plan.is_outside_only() {
         check_dirs_offline(host, &log_dirs_of(plan))?;
     }
-    if let Some(cause) = context.forbidden() {
-        return Err(forbidden(context, &cause).into());
+    if let Some(cause) = context.read_only_reason() {
+        return Err(forbidden_error(context, &cause).into());
     }
     check_version(host, plan)?;
     check_state_dir(context)?;
@@ -116,16 +116,15 @@ pub(crate) fn check_plan(
     let state_dir = &std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
     let request = PolicyRequest { plan, yes_to_all, state_dir };
     if let Some(cause) = context.settings.policy.forbids(request) {
-        return Err(GateRefusal {
-            is_audited: true,
-            ..forbidden(context, &cause).code(ErrorCode::Precondition).into()
-        });
+        let error = forbidden_error(context, &cause).code(ErrorCode::Precondition);
+        return Err(GateRefusal { error, shortage: None, is_audited: true });
     }
-    check_obstacles(state_dir, plan, &locked_dirs(host, plan), host.named_by)?;
+    check_obstacles(state_dir, plan, &dirs_to_lock(host, plan), host.log_dirs_named_by)?;
     Ok(check_container_limits(context, plan)?)
 }
 
-/// Returns the user that `preflight` takes for the broker's. A copy of its log dirs keeps the owner that it has.
+/// Returns the user that the broker runs as, unless that is root. Returns `None` if `--log-dirs` names other dirs than
+/// the configured ones, such as a copy, so that their files keep their owner.
 fn broker_user(host: &Host) -> Option<BrokerUser> {
     if !host.candidate.has_configured_log_dirs() {
         return None;
@@ -135,27 +134,29 @@ fn broker_user(host: &Host) -> Option<BrokerUser> {
 }
 
 /// Returns the log dirs that the job must lock. These are only the plan's own if a running broker holds the other
-/// locks, or if a lock would write to an evacuated disk.
-fn locked_dirs(host: &Host, plan: &RecoveryPlan) -> Vec<PathBuf> {
-    if plan.beside_broker || plan.salvages_copy() { log_dirs_of(plan) } else { host.guarded.clone() }
+/// locks, or if the plan repairs the copy of a failing disk, because a lock would write to that disk.
+fn dirs_to_lock(host: &Host, plan: &RecoveryPlan) -> Vec<PathBuf> {
+    if plan.beside_broker || plan.salvages_copy() { log_dirs_of(plan) } else { host.guarded_dirs.clone() }
 }
 
 /// Refuses a change that the session or the host's policy forbids, or that has no usable state dir.
 ///
-/// `also` is the policy's objection to this command in particular. A refusal by policy is recorded in the audit log.
-pub(crate) fn check_may_change(context: &Context, command: &str, also: Option<String>) -> Result<(), OpError> {
-    let Some(cause) = context.forbidden().or(also) else {
+/// `objection` is what the policy holds against this one command. A refusal by policy is recorded in the audit log.
+pub(crate) fn check_may_change(context: &Context, command: &str, objection: Option<String>) -> Result<(), OpError> {
+    let Some(cause) = context.read_only_reason().or(objection) else {
         return check_state_dir(context);
     };
-    Err(audited(context, command, forbidden(context, &cause)))
+    Err(record_refusal(context, command, forbidden_error(context, &cause)))
 }
 
-fn audited(context: &Context, what: &str, error: OpError) -> OpError {
+/// Records in the audit log that `what` was refused, and returns `error`.
+fn record_refusal(context: &Context, what: &str, error: OpError) -> OpError {
     // An operator who passes `--read-only` has not tried to get around anything.
-    let (Ok(dir), false) = (context.state_dir(), is_read_only_by_flag(context)) else {
+    if is_read_only_by_flag(context) {
         return error;
-    };
-    match audit_refusal(&dir.value, (&context.who(), clock::now()), what, &error.message) {
+    }
+    let Ok(dir) = context.state_dir() else { return error };
+    match audit_refusal(&dir.value, (&context.audit_identity(), clock::now()), what, &error.message) {
         Ok(()) => error,
         Err(failure) => error.hint(format!("This refusal is missing from the audit log: {}", failure.sentence())),
     }
@@ -165,32 +166,31 @@ pub(crate) fn is_read_only_by_flag(context: &Context) -> bool {
     matches!(context.settings.read_only.source, SettingSource::Flag { .. })
 }
 
-fn forbidden(context: &Context, cause: &str) -> OpError {
-    OpError::refused(cause).code(ErrorCode::ReadOnly).hint(
-        if context.forbidden().is_some() && is_read_only_by_flag(context) {
-            "To make changes, run the command without --read-only."
-        } else {
-            "Ask the administrator of this host to change that setting."
-        },
-    )
+fn forbidden_error(context: &Context, cause: &str) -> OpError {
+    let hint = if context.read_only_reason().is_some() && is_read_only_by_flag(context) {
+        "To make changes, run the command without --read-only."
+    } else {
+        "Ask the administrator of this host to change that setting."
+    };
+    OpError::refused(cause).code(ErrorCode::ReadOnly).hint(hint)
 }
 
 /// Refuses unless the broker is known to be stopped.
 pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
     match &host.broker_state {
         HostBrokerState::Down => check_stays_down(host),
-        HostBrokerState::Running { how, .. } => {
+        HostBrokerState::Running { evidence, .. } => {
             let stop = match hold_line(host) {
                 Some(line) => format!("Stop the broker first: {line}"),
                 None => "Stop the broker first, and anything that would restart it.".to_owned(),
             };
-            Err(OpError::refused(format!("the broker is running: {how}"))
+            Err(OpError::refused(format!("the broker is running: {evidence}"))
                 .code(ErrorCode::BrokerRunning)
                 .hint(stop)
                 .hint(format!("`{}` can inspect the files while the broker is running.", CommandLine::scan())))
         }
-        HostBrokerState::Unknown { why } => {
-            Err(OpError::refused(format!("it is unknown whether a broker is using these log dirs: {why}"))
+        HostBrokerState::Unknown { reason } => {
+            Err(OpError::refused(format!("it is unknown whether a broker is using these log dirs: {reason}"))
                 .code(ErrorCode::BrokerStateUnknown)
                 .hint(rights::by_user(
                     "If this user lacks the permission, run krescue as root or as the broker's user.",
@@ -200,7 +200,7 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
     }
 }
 
-/// Refuses if the broker is down, but its container may start it again at any moment.
+/// Refuses if the broker is down, but its container may start it again at any moment. A mere preview passes.
 fn check_stays_down(host: &Host) -> Result<(), OpError> {
     if host.assumes_stop {
         return Ok(());
@@ -217,10 +217,10 @@ fn check_stays_down(host: &Host) -> Result<(), OpError> {
 
 /// Without Podman's answer, only the mounts of its processes show a container that is about to start Kafka.
 fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
-    if !is_podman_silent() {
+    if !is_podman_unresponsive() {
         return Ok(());
     }
-    for dir in &host.guarded {
+    for dir in &host.guarded_dirs {
         let mounted = Volume::of(dir).map_or_default(|volume| dirs_mounted_by_containers(&volume.mount_point));
         if mounted.iter().any(|mount| mount.parent().is_some() && dir.starts_with(mount)) {
             return Err(OpError::refused(format!("Podman does not answer, and a running container has mounted {}", dir.display()))
@@ -234,7 +234,7 @@ fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
 /// Refuses to change `dirs` while the broker is running, unless it has taken all of them offline. It has if it holds
 /// the locks of other dirs only, and no process has a file of `dirs` open or mapped.
 pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), OpError> {
-    let HostBrokerState::Running { locked, how, .. } = &host.broker_state else {
+    let HostBrokerState::Running { locked_dirs, evidence, .. } = &host.broker_state else {
         return check_stays_down(host);
     };
     let refused = |cause: String| {
@@ -242,19 +242,19 @@ pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), Op
             .code(ErrorCode::BrokerRunning)
             .hint("--while-running changes Kafka's files only in a log dir that the broker has taken offline.")
     };
-    if locked.is_empty() {
-        return Err(refused(format!("a broker may be starting: {how}")));
+    if locked_dirs.is_empty() {
+        return Err(refused(format!("a broker may be starting: {evidence}")));
     }
-    if let Some(dir) = dirs.iter().find(|dir| locked.contains(dir)) {
-        return Err(refused(format!("the broker serves {}: {how}", dir.display())));
+    if let Some(dir) = dirs.iter().find(|dir| locked_dirs.contains(dir)) {
+        return Err(refused(format!("the broker serves {}: {evidence}", dir.display())));
     }
-    let Some(user) = users_in(dirs).into_iter().next() else {
+    let Some(process) = users_in(dirs).into_iter().next() else {
         return Ok(());
     };
-    let pid = user.pid;
-    let file = user.file.display();
-    let error = refused(format!("process {pid} ({}) has {file} open or mapped", user.command));
-    Err(if user.command == "java" {
+    let pid = process.pid;
+    let file = process.file.display();
+    let error = refused(format!("process {pid} ({}) has {file} open or mapped", process.command));
+    Err(if process.command == "java" {
         error.hint(format!(
             "The indexes of a failed log dir stay mapped until the next garbage collection. Trigger one: jcmd {pid} GC.run"
         ))
@@ -271,15 +271,15 @@ fn check_version(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
     if !plan.needs_kafka_version() {
         return Ok(());
     }
-    let is_known = !plan.is_version_guessed || host.settles_version_of(plan);
+    let is_known = !plan.is_version_guessed || host.is_version_certain_for(plan);
     check_known_and_tested(plan.kafka_version, &plan.version_source, is_known)
 }
 
-/// Refuses before a long scan what [`check_version`] would refuse after it.
-pub(crate) fn check_version_before_planning(host: &Host, act: PlanKind) -> Result<(), OpError> {
+/// Refuses before a long scan what [`check_version`] would refuse after it. The release that last ran counts as known.
+pub(crate) fn check_version_before_planning(host: &Host, kind: PlanKind) -> Result<(), OpError> {
     let VersionChoice { version, source, basis } = &host.version;
-    let is_known = *basis != VersionBasis::Assumed || host.last_release.is_some();
-    if act.always_needs_kafka_version() { check_known_and_tested(*version, source, is_known) } else { Ok(()) }
+    let is_known = *basis != VersionBasis::Guessed || host.last_release.is_some();
+    if kind.always_needs_kafka_version() { check_known_and_tested(*version, source, is_known) } else { Ok(()) }
 }
 
 fn check_known_and_tested(version: KafkaVersion, source: &str, is_known: bool) -> Result<(), OpError> {
@@ -291,6 +291,7 @@ fn check_known_and_tested(version: KafkaVersion, source: &str, is_known: bool) -
             ),
         ));
     }
+    // For these versions, krescue's recovery was compared byte by byte with a real broker's.
     if version.is_compared() {
         return Ok(());
     }
@@ -302,24 +303,25 @@ fn check_known_and_tested(version: KafkaVersion, source: &str, is_known: bool) -
 }
 
 /// Refuses `plan` if it deletes a replica that its leader is not proved to have now.
-fn check_copies(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
-    let deletes = |log: &PartitionPlan| match &log.verdict {
+fn check_leaders_have_copies(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    let deletes_replica = |log: &PartitionPlan| match &log.verdict {
+        // The operator chose to move a damaged replica to the quarantine. Without a quarantine, that deletes it.
         Verdict::Ask(ask) => ask.decided == OnLoss::SetAside && plan.quarantine.is_none(),
         _ => log.drops_replica(),
     };
-    if !plan.partitions().any(deletes) {
+    if !plan.partitions().any(deletes_replica) {
         return Ok(());
     }
-    let asked = host.with_access(HostAccess::PLAN);
-    let cluster = asked.cluster();
+    let with_network = host.with_access(HostAccess::PLAN);
+    let cluster = with_network.cluster();
     let on_disk = read_follower_logs(&RealStorage, &log_dirs_of(plan));
     let proof_of = |log: &PartitionPlan| {
         let partition = log.topic_partition.as_ref()?;
         let end = on_disk.get(partition)?.log.log_end;
         let end = end.max(log.high_watermark.unwrap_or_default());
-        cluster?.proof(partition).filter(|proof| proof.covers(end))
+        cluster?.copy_proof(partition).filter(|proof| proof.covers(end))
     };
-    let Some(log) = plan.partitions().find(|log| deletes(log) && proof_of(log).is_none()) else {
+    let Some(log) = plan.partitions().find(|log| deletes_replica(log) && proof_of(log).is_none()) else {
         return Ok(());
     };
     let name = &log.dir_name;

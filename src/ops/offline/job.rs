@@ -18,30 +18,30 @@ use crate::settings::{BrokerConfig, SettingSource, Sourced};
 pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -> Result<JobHandle, OpError> {
     let state_dir = &context.state_dir()?.value;
     let state_dir = std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
-    let threads = context.settings.threads.as_ref();
     let spec = JobSpec {
         plan: token.plan,
         also_locked: token.also_locked,
         started_at: clock::now(),
-        who: context.who(),
+        who: context.audit_identity(),
         confirmed,
-        threads: threads.map(|threads| threads.value.get()),
+        threads: context.settings.threads.as_ref().map(|threads| threads.value.get()),
         undoes: token.undoes,
     };
-    Ok(engine::start_job_for(&state_dir, &spec, token.broker_user)?)
+    Ok(engine::start_job_for_user(&state_dir, &spec, token.broker_user)?)
 }
 
-/// Runs a job in this process. A container may have placed a link in its log dirs since the plan was made.
+/// Runs a job in this process. It first looks up the broker's container, which may have placed a link in its log dirs
+/// since the plan was made.
 pub(crate) fn run_job(context: &Context, id: &JobId) -> Result<JobOutcome, OpError> {
     let state_dir = &context.state_dir()?.value;
     if let Some(job) = engine::list_jobs(state_dir).into_iter().flatten().find(|job| job.id == *id) {
         let log_dirs = Sourced::new(job.spec.also_locked, SettingSource::Default);
-        enter_container_of(&BrokerCandidate::new("a job", BrokerConfig::of_log_dirs(log_dirs)));
+        enter_container_of(&BrokerCandidate::new("a job", BrokerConfig::default_with_log_dirs(log_dirs)));
     }
     Ok(engine::run_job(state_dir, id, &context.settings.policy)?)
 }
 
-pub(crate) fn exit_of(outcome: &JobOutcome) -> Exit {
+pub(crate) fn exit_for_outcome(outcome: &JobOutcome) -> Exit {
     match outcome {
         JobOutcome::Done => Exit::Ok,
         JobOutcome::DoneButLeft { .. } => Exit::Findings,
@@ -59,14 +59,14 @@ pub(crate) fn killed_cause(stderr: &Path) -> String {
 }
 
 /// Returns the exit code of a command that only shows `plan`.
-pub(crate) fn exit_of_shown(host: &Host, plan: &RecoveryPlan) -> Exit {
-    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
-    let of_partitions = plan.partitions().flat_map(|log| &log.findings);
-    let is_quiet = plan.undoes.is_none()
+pub(crate) fn exit_for_preview(host: &Host, plan: &RecoveryPlan) -> Exit {
+    let dir_findings = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
+    let partition_findings = plan.partitions().flat_map(|log| &log.findings);
+    let has_nothing_to_report = plan.undoes.is_none()
         && is_complete(host, plan)
         && !has_steps(plan)
-        && !has_problems(of_dirs.chain(of_partitions));
-    if is_quiet { Exit::Ok } else { Exit::Findings }
+        && !has_problems(dir_findings.chain(partition_findings));
+    if has_nothing_to_report { Exit::Ok } else { Exit::Findings }
 }
 
 /// Returns the exit code of `--apply` for a plan that has nothing to apply.
@@ -79,7 +79,7 @@ fn is_complete(host: &Host, plan: &RecoveryPlan) -> bool {
     let has_failed = |dir: &LogDirPlan| {
         dir.partitions.is_empty() && dir.findings.iter().any(|finding| finding.code == FindingCode::LogDir)
     };
-    host.broken.is_empty()
+    host.log_dir_errors.is_empty()
         && !plan.partitions().any(|log| log.verdict.is_unresolved())
         && !plan.log_dirs.iter().any(|dir| has_failed(dir) || misses_clean_marker(plan, dir))
 }

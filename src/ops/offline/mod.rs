@@ -29,6 +29,6 @@ pub(crate) use commands::{
     repeated_options, resume_command, resume_verification, undo_command,
 };
 pub(crate) use gate::check_version_before_planning;
-pub(crate) use job::{exit_of, killed_cause, start_job};
+pub(crate) use job::{exit_for_outcome, killed_cause, start_job};
 pub(crate) use spec::{PlanOptions, plan_spec};
 pub(crate) use store::{PreparedPlan, find_plan, writable_state_dir};

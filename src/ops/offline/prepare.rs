@@ -1,17 +1,17 @@
 //! Turns a request for a stopped broker into a stored plan: a list of file operations for the operator to review.
 //!
 //! The plan is stored with its *loss account*, which lists the records that are lost after it. The repair options of a
-//! damaged partition are compared by making a *trial plan* for each, which is never stored or applied.
+//! damaged partition are compared by making a *trial plan* for each, which is never stored or applied. The *hand-over*
+//! is what a plan writes last so that Kafka rescans less: new recovery points, and possibly a clean shutdown marker.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use super::accept::plan_acceptance;
 use super::account::DiskReading;
 use super::backups::draft_undo;
 use super::gate::{check_dirs_offline, check_stopped, check_version_before_planning};
-use super::relocation::{destination, plan_balance, plan_move};
-use super::salvage::{check_salvaged, donor_dir, donor_folder};
+use super::relocation::{plan_balance, plan_move, resolve_destination};
+use super::salvage::{check_salvaged, recovery_donor_dir, salvage_donor_dir};
 use super::spec::{
     PlanOptions, check_decisions, check_not_refused, plan_preflight_fixes, plan_spec, salvage_only_spec,
     truncation_hand_over,
@@ -20,14 +20,13 @@ use super::store::{PreparedPlan, dir_of_another_broker, store_plan, writable_sta
 use crate::disk::release_free_memory;
 use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
-    TruncationSpec, start_plan_from,
+    TruncationSpec, start_plan_with_sources,
 };
-use crate::format::file_name::DirName;
 use crate::host::{Host, HostAccess, SearchResult, only_candidate};
 use crate::ops::cleanup::{CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, spares_broker};
-use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
+use crate::ops::metadata::{MetadataPlanner, inspect_for_plan};
 use crate::ops::preflight::rules::startup_problems;
-use crate::ops::verify::plan_index_repair;
+use crate::ops::verify::{is_metadata_log, plan_index_repair};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::CleanupRequest;
 use crate::plan::loss::LossAccount;
@@ -36,8 +35,10 @@ use crate::plan::salvage::SalvageChoices;
 use crate::plan::saved_scan::UnusedReason;
 use crate::plan::{HandOver, OnLoss, PartitionPlan, RecoveryPlan};
 use crate::present::balance::BalanceReport;
-use crate::present::offline::repair_options::{OPTIONS, PartitionRepairs, compare, damaged, may_apply};
-use crate::present::offline::request::{MetadataAction, RecoverRequest, Request, Rest};
+use crate::present::offline::repair_options::{
+    OPTIONS, PartitionRepairs, compare_repairs, damaged_partitions, is_worth_trial,
+};
+use crate::present::offline::request::{MetadataAction, RecoverRequest, Request, UnnamedPartitions};
 use crate::terms::{CommandLine, TopicPartition};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,7 +65,7 @@ pub(crate) trait Observer {
     }
 
     /// Takes what a cleanup could delete, and what it chose.
-    fn on_cleanup(&mut self, _read: &CleanupInspection, _made: &CleanupDraft) -> Result<(), OpError> {
+    fn on_cleanup(&mut self, _inspection: &CleanupInspection, _draft: &CleanupDraft) -> Result<(), OpError> {
         Ok(())
     }
 
@@ -82,16 +83,14 @@ pub(crate) struct Unobserved;
 
 impl Observer for Unobserved {}
 
-/// A plan that is ready for review.
-pub(crate) struct Prepared {
-    pub(crate) kept: PreparedPlan,
+pub(crate) struct ReviewablePlan {
+    pub(crate) prepared: PreparedPlan,
     pub(crate) loss: LossAccount,
 }
 
 /// Refuses a request that is wrong on any broker.
 pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanPurpose) -> Result<(), OpError> {
-    let is_metadata_log = |partition: &TopicPartition| DirName::parse(&partition.to_string()).is_cluster_metadata();
-    let never = |verb: &str| {
+    let never_allowed = |verb: &str| {
         OpError::refused(format!("krescue never {verb} the metadata log"))
             .hint(format!("`{}` names the repair for it.", CommandLine::metadata_check()))
     };
@@ -102,8 +101,8 @@ pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanP
             Err(OpError::usage("--hand-over clean cannot be combined with --partition")
                 .hint("A clean shutdown marker covers a whole log dir. Leave out one of the two options."))
         }
-        Request::Truncate { partition, .. } if is_metadata_log(partition) => Err(never("truncates")),
-        Request::Salvage(partition, _) if is_metadata_log(partition) => Err(never("salvages")),
+        Request::Truncate { partition, .. } if is_metadata_log(partition) => Err(never_allowed("truncates")),
+        Request::Salvage(partition, _) if is_metadata_log(partition) => Err(never_allowed("salvages")),
         Request::Move { partition, .. } if is_metadata_log(partition) => {
             Err(OpError::refused("the metadata log cannot be moved")
                 .hint("The broker setting metadata.log.dir decides its location."))
@@ -113,12 +112,11 @@ pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanP
     }
 }
 
-/// Opens the broker that `request` is for.
 pub(crate) fn open_host(context: &Context, request: &Request) -> Result<Host, OpError> {
     match request {
         Request::Metadata(..) => inspect_for_plan(context),
         Request::Fix | Request::AcceptLoss | Request::Evacuate(_) => {
-            let candidate = only_candidate(SearchResult::to_check(context)?)?;
+            let candidate = only_candidate(SearchResult::find_leniently(context)?)?;
             Host::open_in_any_state(context, candidate, access_of(request))
         }
         _ => Host::find(context, access_of(request)),
@@ -134,35 +132,37 @@ pub(crate) fn access_of(request: &Request) -> HostAccess {
     }
 }
 
-/// Refuses `request` if the broker's state or version rules it out.
+/// Refuses `request` if the broker's state or version rules it out. A cleanup `beside_broker` lets the broker run. It
+/// must delete no file of Kafka (`spares_broker`), or only in log dirs that are offline.
 pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: PlanPurpose) -> Result<(), OpError> {
     match request {
         Request::Cleanup(cleanup) if cleanup.beside_broker && spares_broker(host, cleanup) => {}
         Request::Cleanup(cleanup) if cleanup.beside_broker => {
-            check_dirs_offline(host, &dirs_of_volume(host, cleanup.on.as_deref())?)?;
+            check_dirs_offline(host, &dirs_of_volume(host, cleanup.volume_dir.as_deref())?)?;
         }
-        // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
+        // A cleanup can be reviewed while the broker is running, and a metadata repair has its own refusal.
         Request::Cleanup(_) if purpose == PlanPurpose::Review => {}
         Request::Metadata(..) => {}
         _ => check_stopped(host)?,
     }
-    match request.kind() {
+    match request.plan_kind() {
         Some(kind) if purpose != PlanPurpose::Review => check_version_before_planning(host, kind),
         _ => Ok(()),
     }
 }
 
+/// Makes the plan of any request that changes a broker's files.
 pub(crate) struct OfflinePlanner<'a> {
     pub(crate) context: &'a Context,
     pub(crate) host: &'a Host,
     pub(crate) purpose: PlanPurpose,
     /// A scan whose results are taken for the partitions that have not changed since.
-    pub(crate) earlier: Option<EarlierScan>,
+    pub(crate) earlier_scan: Option<EarlierScan>,
     pub(crate) observer: &'a mut dyn Observer,
 }
 
 pub(crate) struct UnstoredPlan {
-    pub(crate) made: DraftPlan,
+    pub(crate) draft: DraftPlan,
     /// Whether the plan must not be stored, because it could be applied later in a state that it was not made for.
     pub(crate) is_preview: bool,
     /// The loss account, if planning has made it already.
@@ -170,31 +170,37 @@ pub(crate) struct UnstoredPlan {
 }
 
 impl From<DraftPlan> for UnstoredPlan {
-    fn from(made: DraftPlan) -> Self {
-        Self { made, is_preview: false, loss: None }
+    fn from(draft: DraftPlan) -> Self {
+        Self { draft, is_preview: false, loss: None }
     }
 }
 
 impl UnstoredPlan {
     /// Draws up the loss account and stores both. A plan that cannot be stored is returned for display.
-    pub(crate) fn store(self, context: &Context, host: &Host) -> Result<Prepared, OpError> {
-        let loss = (self.loss).unwrap_or_else(|| {
-            DiskReading::of(context, host, &self.made.plan).account_after(context, host, &self.made.plan)
-        });
-        let kept = if self.is_preview { PreparedPlan::shown(self.made) } else { store_plan(context, self.made)? };
-        if let (PreparedPlan::Stored(stored), Some(dir)) = (&kept, writable_state_dir(context)) {
+    pub(crate) fn store(self, context: &Context, host: &Host) -> Result<ReviewablePlan, OpError> {
+        let plan = &self.draft.plan;
+        let loss =
+            self.loss.unwrap_or_else(|| DiskReading::read(context, host, plan).account_after(context, host, plan));
+        let prepared =
+            if self.is_preview { PreparedPlan::preview(self.draft) } else { store_plan(context, self.draft)? };
+        if let (PreparedPlan::Stored(stored), Some(dir)) = (&prepared, writable_state_dir(context)) {
             let store = PlanStore::new(&dir);
             store.save_change_times(stored, host.disk())?;
             store.save_loss(&stored.hash, &loss)?;
             store.save_outline(stored);
         }
-        Ok(Prepared { kept, loss })
+        Ok(ReviewablePlan { prepared, loss })
     }
 }
 
-impl OfflinePlanner<'_> {
+impl<'a> OfflinePlanner<'a> {
+    /// Returns a planner that writes nothing and has no earlier scan.
+    pub(crate) fn for_trial(context: &'a Context, host: &'a Host, observer: &'a mut dyn Observer) -> Self {
+        Self { context, host, purpose: PlanPurpose::Trial, earlier_scan: None, observer }
+    }
+
     /// Plans `request`, and stores the plan with its loss account. Returns `None` for a balance that needs no move.
-    pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<Prepared>, OpError> {
+    pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<ReviewablePlan>, OpError> {
         let draft = self.plan(request)?;
         draft.map(|draft| draft.store(self.context, self.host)).transpose()
     }
@@ -205,12 +211,12 @@ impl OfflinePlanner<'_> {
         let host = self.host;
         check_request(context, request, self.purpose)?;
         check_before_planning(host, request, self.purpose)?;
-        let made = match request {
+        let draft = match request {
             Request::Recover(recovery) => {
-                let made = self.decided_recovery(recovery)?;
-                host.check_selection(&recovery.partitions, &made.plan)?;
-                check_decisions(&recovery.decisions, &made.plan)?;
-                made
+                let draft = self.decided_recovery(recovery)?;
+                host.check_selected_in_plan(&recovery.partitions, &draft.plan)?;
+                check_decisions(&recovery.decisions, &draft.plan)?;
+                draft
             }
             Request::Truncate { partition, target, hand_over } => {
                 let options = PlanOptions {
@@ -218,33 +224,33 @@ impl OfflinePlanner<'_> {
                     truncation: Some(TruncationSpec { targets: [(partition.clone(), *target)].into() }),
                     ..PlanOptions::default()
                 };
-                let made = self.scan(plan_spec(context, host, options)?)?;
-                host.check_selection(std::slice::from_ref(partition), &made.plan)?;
-                check_not_refused(&made.plan, "truncate", partition)?;
-                made
+                let draft = self.scan(plan_spec(context, host, options)?)?;
+                host.check_selected_in_plan(std::slice::from_ref(partition), &draft.plan)?;
+                check_not_refused(&draft.plan, "truncate", partition)?;
+                draft
             }
             Request::Salvage(partition, choices) => self.salvage(partition, choices)?,
             Request::Fix => {
-                let facts = host.startup();
+                let facts = host.startup_facts();
                 let problems = startup_problems(host, &facts);
                 plan_preflight_fixes(context, host, &facts, &problems)?
             }
             Request::RebuildIndexes(_, wrong) => plan_index_repair(context, host, wrong)?,
             Request::AcceptLoss => {
                 let scan = self.scan(plan_spec(context, host, PlanOptions::default())?)?;
-                let (made, loss) = plan_acceptance(context, host, &scan.plan)?;
-                return Ok(Some(UnstoredPlan { loss: Some(loss), ..made.into() }));
+                let (draft, loss) = plan_acceptance(context, host, &scan.plan)?;
+                return Ok(Some(UnstoredPlan { loss: Some(loss), ..draft.into() }));
             }
             Request::Cleanup(cleanup) => return self.cleanup(cleanup).map(Some),
-            Request::Move { partition, to } => plan_move(context, host, partition, destination(host, to)?)?,
+            Request::Move { partition, to } => plan_move(context, host, partition, resolve_destination(host, to)?)?,
             Request::Balance { tolerance } => {
-                let (report, made) = plan_balance(context, host, *tolerance)?;
+                let (report, draft) = plan_balance(context, host, *tolerance)?;
                 self.observer.on_balance(&report)?;
-                return Ok(made.map(UnstoredPlan::from));
+                return Ok(draft.map(UnstoredPlan::from));
             }
             Request::Evacuate(request) => request.plan(self)?,
             Request::Metadata(action, sources) => {
-                let node = MetadataRequest::open(context, host, sources)?;
+                let node = MetadataPlanner::open(context, host, sources)?;
                 match action {
                     MetadataAction::Repair { refetch } => node.repair(*refetch)?,
                     MetadataAction::Rebuild => node.rebuild()?,
@@ -252,18 +258,19 @@ impl OfflinePlanner<'_> {
                 }
             }
             Request::Undo(plan) => {
-                let made = draft_undo(context, plan)?;
-                match dir_of_another_broker(&made.plan, &host.log_dirs) {
-                    Some(dir) => return Err(of_another_broker(plan, dir)),
-                    None => made,
+                let draft = draft_undo(context, plan)?;
+                if let Some(dir) = dir_of_another_broker(&draft.plan, &host.log_dirs) {
+                    let text = format!("plan {plan} changed {}, which is not a log dir of this broker", dir.display());
+                    return Err(OpError::refused(text).code(ErrorCode::PlanMismatch));
                 }
+                draft
             }
         };
-        Ok(Some(made.into()))
+        Ok(Some(draft.into()))
     }
 
     /// Plans a recovery, even if it cannot follow some of its decisions.
-    pub(crate) fn recovery(&mut self, recovery: &RecoverRequest) -> Result<DraftPlan, OpError> {
+    pub(crate) fn plan_recovery(&mut self, recovery: &RecoverRequest) -> Result<DraftPlan, OpError> {
         let selected = recovery.partitions.iter().cloned();
         let options = PlanOptions {
             hand_over: recovery.effective_hand_over(),
@@ -277,13 +284,14 @@ impl OfflinePlanner<'_> {
             truncation: None,
         };
         let mut spec = plan_spec(self.context, self.host, options)?;
-        spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
-        spec.salvage.from = recovery.from.as_deref().map(|donor| donor_folder(donor, self.host)).transpose()?;
+        // A damaged last batch below the high watermark is salvaged if that loses nothing, or else needs a decision.
+        spec.salvage.on_acknowledged_cut = AcknowledgedCut::SalvageOrAsk;
+        spec.salvage.from = recovery.from.as_deref().map(|donor| recovery_donor_dir(donor, self.host)).transpose()?;
         self.scan(spec)
     }
 
     fn salvage(&mut self, partition: &TopicPartition, choices: &SalvageChoices) -> Result<DraftPlan, OpError> {
-        let from = choices.from.as_deref().map(|donor| donor_dir(donor, partition, self.host));
+        let from = choices.from.as_deref().map(|donor| salvage_donor_dir(donor, partition, self.host));
         let mut spec = salvage_only_spec(self.context, self.host, [partition.clone()].into())?;
         spec.salvage.from = from.transpose()?;
         spec.salvage.no_other_copy = choices.no_other_copy;
@@ -291,12 +299,12 @@ impl OfflinePlanner<'_> {
         spec.salvage.keeps_ambiguous = choices.keeps_ambiguous;
         spec.salvage.drops_ambiguous = choices.drops_ambiguous;
         spec.salvage.transactions = choices.transactions.clone();
-        let made = self.scan(spec)?;
-        self.host.check_selection(std::slice::from_ref(partition), &made.plan)?;
-        self.observer.on_scanned(&made.plan)?;
-        check_salvaged(&made.plan, partition)?;
-        check_not_refused(&made.plan, "salvage", partition)?;
-        Ok(made)
+        let draft = self.scan(spec)?;
+        self.host.check_selected_in_plan(std::slice::from_ref(partition), &draft.plan)?;
+        self.observer.on_scanned(&draft.plan)?;
+        check_salvaged(&draft.plan, partition)?;
+        check_not_refused(&draft.plan, "salvage", partition)?;
+        Ok(draft)
     }
 
     /// Plans a cleanup. Unless it is only reviewed or is lossless, it is refused if it frees less than was asked for.
@@ -306,29 +314,27 @@ impl OfflinePlanner<'_> {
         let choices = &request.choices;
         let context = self.context;
         let host = self.host;
-        let (mut read, on_disk) = CleanupInspection::read_with_facts(context, host, request)?;
+        let (mut inspection, on_disk) = CleanupInspection::read_with_disk_reading(context, host, request)?;
         release_free_memory();
-        let made = read.plan(context, host)?;
-        self.observer.on_cleanup(&read, &made)?;
-        let shortfall = read.shortfall_text();
-        drop(read);
+        let cleanup = inspection.plan(context, host)?;
+        self.observer.on_cleanup(&inspection, &cleanup)?;
+        let shortfall = inspection.shortfall_text();
+        drop(inspection);
         release_free_memory();
         let must_be_enough = self.purpose != PlanPurpose::Review && !choices.is_lossless;
         if must_be_enough && let Some(shortfall) = shortfall {
-            return Err(shortfall_refusal(&shortfall, if choices.volumes.is_empty() { made.chosen.freed } else { 0 }));
+            // The refusal suggests `--free` with this amount, but not if the plan frees further `volumes` too.
+            let freed = if choices.volumes.is_empty() { cleanup.chosen.freed } else { 0 };
+            return Err(shortfall_refusal(&shortfall, freed));
         }
         let is_in_use = !host.broker_state.is_down() && !request.beside_broker;
-        let account = || {
-            if made.made.plan.is_outside_only() {
-                LossAccount::default()
-            } else {
-                on_disk.account_after(context, host, &made.made.plan)
-            }
-        };
+        let plan = &cleanup.made.plan;
+        let account =
+            || if plan.is_outside_only() { LossAccount::default() } else { on_disk.account_after(context, host, plan) };
         Ok(UnstoredPlan {
-            is_preview: is_in_use || depends_on_given_time(context, &made),
+            is_preview: is_in_use || depends_on_given_time(context, &cleanup),
             loss: (self.purpose != PlanPurpose::Trial).then(account),
-            made: made.made,
+            draft: cleanup.made,
         })
     }
 
@@ -341,49 +347,46 @@ impl OfflinePlanner<'_> {
             spec.records_damage = false;
         }
         let mut sources = self.host.plan_sources(usage);
-        sources.earlier = self.earlier.take();
-        sources.foreign_dirs = spec.log_dirs.iter().filter(|dir| self.host.is_foreign_dir(dir)).cloned().collect();
-        // Kafka would read every unflushed byte.
+        sources.earlier_scan = self.earlier_scan.take();
+        sources.foreign_dirs = spec.log_dirs.iter().filter(|dir| self.host.lacks_kafka_files(dir)).cloned().collect();
+        // A `crash_witness` is evidence that only the process has crashed, which lets a plan skip batches. A plan that
+        // imitates Kafka or distrusts the clean shutdown marker must skip none.
         let reads_all = spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker;
         sources.crash_witness = if reads_all { None } else { self.host.crash_witness() };
-        // A usage error tries truncations for its list of choices, and must write nothing.
-        if (usage != PlanUse::Trial || spec.truncation.is_none())
-            && let Some(mut store) = self.host.scan_store(self.context, &spec)
-        {
-            if usage == PlanUse::Apply && reads_all {
-                store.ignore_saved(UnusedReason::Requested);
-            }
+        // `truncate` without a target lists its choices by trial truncations. That usage error must save no scan.
+        let is_trial_truncation = usage == PlanUse::Trial && spec.truncation.is_some();
+        if !is_trial_truncation && let Some(mut store) = self.host.scan_store(self.context, &spec) {
             if usage == PlanUse::Apply {
+                if reads_all {
+                    store.ignore_saved(UnusedReason::Requested);
+                }
                 store.ledger.clone_from(&self.host.plan_ledger);
             }
-            sources.stored = Some(store.into());
+            sources.stored_scans = Some(store.into());
         }
-        self.observer.follow(start_plan_from(spec, sources)?)
+        self.observer.follow(start_plan_with_sources(spec, sources)?)
     }
 
-    /// Plans a recovery. With [`Rest::Best`], each damaged partition without a decision gets its best option.
+    /// Plans a recovery. With [`UnnamedPartitions::Best`], each damaged partition without a decision gets its best option.
     fn decided_recovery(&mut self, recovery: &RecoverRequest) -> Result<DraftPlan, OpError> {
-        let made = self.recovery(recovery)?;
-        if recovery.rest != Rest::Best {
-            return Ok(made);
+        let draft = self.plan_recovery(recovery)?;
+        if recovery.unnamed != UnnamedPartitions::Best {
+            return Ok(draft);
         }
         let sources = (self.context, self.host);
-        let repairs = repair_options(sources, (&made.plan, recovery), |log| recovery.leaves_open(log), self.observer)?;
+        let repairs =
+            repair_options(sources, (&draft.plan, recovery), |log| recovery.has_no_decision_for(log), self.observer)?;
         let best = repairs.iter().filter_map(|repairs| Some((repairs.partition.clone(), repairs.best()?.decision)));
         let mut decided = recovery.clone();
         decided.decisions.extend(best);
         if decided == *recovery {
-            return Ok(made);
+            return Ok(draft);
         }
-        self.earlier = Some(EarlierScan { plan: Arc::new(made.plan), is_for_gate: self.purpose == PlanPurpose::Trial });
-        self.recovery(&decided)
+        // `is_for_gate` reuses the scan without listing the partitions again. Only a plan that is never applied may.
+        let is_for_gate = self.purpose == PlanPurpose::Trial;
+        self.earlier_scan = Some(EarlierScan { plan: Arc::new(draft.plan), is_for_gate });
+        self.plan_recovery(&decided)
     }
-}
-
-fn of_another_broker(plan: &str, dir: &Path) -> OpError {
-    let dir = dir.display();
-    OpError::refused(format!("plan {plan} changed {dir}, which is not a log dir of this broker"))
-        .code(ErrorCode::PlanMismatch)
 }
 
 fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {
@@ -395,36 +398,35 @@ fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {
     OpError::refused(format!("nothing was deleted. {shortfall}")).code(ErrorCode::NotEnoughSpace).hint(next)
 }
 
-/// Returns the options of the partitions of `scan` that `is_wanted`. The one that Kafka would cut the most comes first.
-///
-/// `base` has the choices that every trial shares.
+/// Returns the repair options of each damaged partition of `scan` that `is_wanted`, by making a trial plan for each
+/// option. The partition that Kafka would cut the most comes first. `base` has the choices that all trials share.
 pub(crate) fn repair_options(
     (context, host): (&Context, &Host),
     (scan, base): (&RecoveryPlan, &RecoverRequest),
     is_wanted: impl Fn(&PartitionPlan) -> bool,
     observer: &mut dyn Observer,
 ) -> Result<Vec<PartitionRepairs>, OpError> {
-    let mut damaged = damaged(scan);
+    let mut damaged = damaged_partitions(scan);
     damaged.retain(|(_, log, _)| is_wanted(log));
-    let mut planner = OfflinePlanner { context, host, purpose: PlanPurpose::Trial, earlier: None, observer };
-    let mut tried = Vec::new();
+    let mut planner = OfflinePlanner::for_trial(context, host, observer);
+    let mut trials = Vec::new();
     for option in OPTIONS {
-        let applies = damaged.iter().filter(|(_, log, _)| may_apply(option, log));
+        let applies = damaged.iter().filter(|(_, log, _)| is_worth_trial(option, log));
         let partitions: Vec<_> = applies.map(|(.., partition)| (*partition).clone()).collect();
         if partitions.is_empty() {
             continue;
         }
         let recovery = RecoverRequest {
-            // The marker covers a whole log dir, so a trial of some partitions cannot have it.
+            // A clean shutdown marker covers a whole log dir, so a trial of some partitions cannot have it.
             hand_over: base.hand_over.filter(|hand_over| *hand_over != HandOver::Clean),
             decisions: partitions.iter().map(|partition| (partition.clone(), option)).collect(),
             partitions,
-            rest: Rest::Undecided,
+            unnamed: UnnamedPartitions::Undecided,
             like_kafka: false,
             distrusts_marker: base.distrusts_marker,
             from: base.from.clone(),
         };
-        tried.push((option, planner.recovery(&recovery)?.plan));
+        trials.push((option, planner.plan_recovery(&recovery)?.plan));
     }
-    Ok(compare(&damaged, &tried, &host.holders()))
+    Ok(compare_repairs(&damaged, &trials, &host.holders_lookup()))
 }

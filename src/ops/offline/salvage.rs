@@ -23,23 +23,23 @@ pub(super) fn live_donors(
     node_id: Option<i32>,
     partition: &TopicPartition,
 ) -> Result<Vec<Box<dyn Donor>>, DonorError> {
-    let live = Rc::new(BlockingClient::new(context).map_err(|error| donor_error(&error))?);
+    let connection = Rc::new(BlockingClient::new(context).map_err(|error| donor_error(&error))?);
     let topics = [partition.topic.clone()];
-    let metadata = live.run(live.client.metadata(Some(&topics)));
+    let metadata = connection.block_on(connection.client.metadata(Some(&topics)));
     let metadata = metadata.map_err(|error| donor_error(&error.into()))?;
-    let Some(found) = metadata.partitions.get(partition) else {
+    let Some(state) = metadata.partitions.get(partition) else {
         return Err(DonorError::Differs(format!("it does not show the partition {partition}")));
     };
-    let running = live.client.brokers();
-    let mut brokers = found.replicas.clone();
+    let running = connection.client.broker_ids();
+    let mut brokers = state.replicas.clone();
     brokers.retain(|id| Some(*id) != node_id && running.contains(id));
-    brokers.order_by_key(|id| (Some(*id) != found.leader, !found.isr.contains(id)));
+    brokers.order_by_key(|id| (Some(*id) != state.leader, !state.isr.contains(id)));
     if brokers.is_empty() {
         return Err(DonorError::Unavailable("no other replica is running".to_owned()));
     }
     let donor = |broker| -> Box<dyn Donor> {
         Box::new(LiveDonor {
-            live: Rc::clone(&live),
+            connection: Rc::clone(&connection),
             broker,
             partition: partition.clone(),
             topic_id: metadata.topic_ids.get(&partition.topic).copied(),
@@ -57,7 +57,7 @@ fn donor_error(error: &OpError) -> DonorError {
 }
 
 struct LiveDonor {
-    live: Rc<BlockingClient>,
+    connection: Rc<BlockingClient>,
     broker: i32,
     partition: TopicPartition,
     topic_id: Option<Uuid>,
@@ -74,29 +74,25 @@ impl Donor for LiveDonor {
 
     fn read(&mut self, offset: Offset, bytes: u64) -> Result<Vec<u8>, DonorError> {
         let bytes = i32::try_from(bytes).unwrap_or(i32::MAX);
-        let fetch = self.live.client.fetch_uncommitted(self.broker, &self.partition, offset, bytes);
-        let fetched = self.live.run(fetch).map_err(|error| donor_error(&error.into()))?;
+        let fetch = self.connection.client.fetch_uncommitted(self.broker, &self.partition, offset, bytes);
+        let fetched = self.connection.block_on(fetch).map_err(|error| donor_error(&error.into()))?;
         Ok(fetched.records.to_vec())
     }
 }
 
 /// Returns the partition dir that `--from` names. It may also name the log dir around it.
-pub(crate) fn donor_dir(from: &Path, partition: &TopicPartition, host: &Host) -> Result<PathBuf, OpError> {
+pub(crate) fn salvage_donor_dir(from: &Path, partition: &TopicPartition, host: &Host) -> Result<PathBuf, OpError> {
     let name = partition.to_string();
     let inside = from.join(&name);
     let dir = if inside.is_dir() && !from.join(PARTITION_METADATA).exists() { inside.as_path() } else { from };
-    checked_donor(dir, host).map_err(|why| {
-        OpError::usage(format!("--from {}: {why}", shell::quote(from)))
-            .hint(format!("Name the directory {name} of another replica, or a copy of it."))
-    })
+    let hint = format!("Name the directory {name} of another replica, or a copy of it.");
+    checked_donor(dir, host).map_err(|why| OpError::usage(format!("--from {}: {why}", shell::quote(from))).hint(hint))
 }
 
 /// Returns the partition dir or the log dir that `--from` names for a recovery.
-pub(crate) fn donor_folder(from: &Path, host: &Host) -> Result<PathBuf, OpError> {
-    checked_donor(from, host).map_err(|why| {
-        OpError::usage(format!("--from {}: {why}", shell::quote(from)))
-            .hint("Name a partition dir or a log dir of another broker, or a copy of one.")
-    })
+pub(crate) fn recovery_donor_dir(from: &Path, host: &Host) -> Result<PathBuf, OpError> {
+    let hint = "Name a partition dir or a log dir of another broker, or a copy of one.";
+    checked_donor(from, host).map_err(|why| OpError::usage(format!("--from {}: {why}", shell::quote(from))).hint(hint))
 }
 
 /// Resolves a donor's path. The error says why it cannot be a donor.
@@ -115,22 +111,22 @@ fn checked_donor(dir: &Path, host: &Host) -> Result<PathBuf, String> {
 }
 
 /// Returns the findings that say why a partition is not salvaged.
-pub(crate) fn refusals(log: &PartitionPlan) -> impl Iterator<Item = &Finding> {
+pub(crate) fn salvage_refusals(log: &PartitionPlan) -> impl Iterator<Item = &Finding> {
     log.findings.iter().filter(|finding| finding.refuses_salvage())
 }
 
 /// Fails if the salvage of `partition` was refused, with every reason and its remedy.
 pub(crate) fn check_salvaged(plan: &RecoveryPlan, partition: &TopicPartition) -> Result<(), OpError> {
     let mut logs = plan.partitions().filter(|log| log.topic_partition.as_ref() == Some(partition));
-    let Some(log) = logs.find(|log| refusals(log).next().is_some()) else {
+    let Some(log) = logs.find(|log| salvage_refusals(log).next().is_some()) else {
         return Ok(());
     };
-    let causes = refusals(log).filter_map(Finding::salvage_refusal);
+    let causes = salvage_refusals(log).filter_map(Finding::salvage_refusal);
     let causes = causes.collect::<Vec<_>>().join(". Also, ");
     let error = OpError::refused(format!("cannot salvage {partition}: {causes}"));
-    let mut shown = BTreeSet::new();
-    let remedies = refusals(log).flat_map(|finding| finding.next.split_inclusive(". "));
-    let lines = remedies.map(str::trim_end).filter(|line| shown.insert(*line)).map(str::to_owned);
+    let mut distinct = BTreeSet::new();
+    let remedies = salvage_refusals(log).flat_map(|finding| finding.next.split_inclusive(". "));
+    let lines = remedies.map(str::trim_end).filter(|line| distinct.insert(*line)).map(str::to_owned);
     let notes = log.findings.iter().filter(|finding| finding.code == FindingCode::ClusterNotAsked);
     let hints = lines.chain(notes.map(|note| note.text.clone()));
     Err(hints.fold(error, OpError::hint).hint("Nothing was changed."))

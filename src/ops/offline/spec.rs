@@ -28,11 +28,12 @@ pub(crate) struct PlanOptions {
     pub(crate) truncation: Option<TruncationSpec>,
 }
 
+/// Returns the spec of a plan that reads the batches which Kafka's startup would read.
 pub(crate) fn plan_spec(context: &Context, host: &Host, options: PlanOptions) -> Result<PlanSpec, OpError> {
-    let mut spec = host.spec(context);
+    let mut spec = host.plan_spec(context);
     spec.reading = Reading::AsBoot;
-    spec.quarantine = context.quarantine(&host.log_dirs)?;
-    spec.state_dir = crate::host::overflow_dir(context);
+    spec.quarantine = context.quarantine_dir(&host.log_dirs)?;
+    spec.state_dir = crate::host::spill_dir(context);
     spec.hand_over = options.hand_over;
     spec.selection = options.selection;
     spec.decisions = options.decisions;
@@ -46,7 +47,7 @@ pub(crate) fn plan_spec(context: &Context, host: &Host, options: PlanOptions) ->
     Ok(spec)
 }
 
-/// Returns the spec of a plan that salvages `partitions` and recovers nothing.
+/// Returns the spec of a *standalone* salvage: it rewrites `partitions` around their damage, and recovers nothing.
 pub(super) fn salvage_only_spec(
     context: &Context,
     host: &Host,
@@ -69,7 +70,7 @@ pub(crate) fn plan_preflight_fixes(
     let inputs = FixInputs {
         version_source: host.version.source.clone(),
         is_version_guessed: host.version.is_guess(),
-        quarantine: context.quarantine(&host.log_dirs)?,
+        quarantine: context.quarantine_dir(&host.log_dirs)?,
     };
     Ok(DraftPlan::of(plan_fixes(facts, problems, inputs)))
 }
@@ -81,8 +82,8 @@ pub(crate) fn truncation_hand_over(
     requested: Option<HandOver>,
 ) -> Result<HandOver, OpError> {
     let name = partition.to_string();
-    let mut holders = host.log_dirs.iter().filter(|dir| dir.join(&name).is_dir());
-    let is_clean = holders.any(|dir| dir.join(CLEAN_SHUTDOWN_MARKER).exists());
+    let mut own_dirs = host.log_dirs.iter().filter(|dir| dir.join(&name).is_dir());
+    let is_clean = own_dirs.any(|dir| dir.join(CLEAN_SHUTDOWN_MARKER).exists());
     match requested {
         None | Some(HandOver::Clean) if is_clean => Ok(HandOver::Clean),
         None | Some(HandOver::Verify) => Ok(HandOver::Verify),
@@ -108,13 +109,14 @@ pub(crate) fn check_decisions(decisions: &[(TopicPartition, OnLoss)], plan: &Rec
         });
         if !is_needed {
             check_salvaged(plan, partition)?;
-            return Err(OpError::usage(format!(
-                "--decide names {partition}, which needs no decision"
-            ))
-            .hint(match choice {
-OnLoss::SetAside => "An undamaged replica can be set aside only if a running leader is proved to have it, and this broker is out of the ISR.",
-_ => "Run the command without --decide to list the partitions that need one.",
-}));
+            let hint = match choice {
+                OnLoss::SetAside => {
+                    "An undamaged replica can be set aside only if a running leader is proved to have it, and this \
+                     broker is out of the ISR."
+                }
+                _ => "Run the command without --decide to list the partitions that need one.",
+            };
+            return Err(OpError::usage(format!("--decide names {partition}, which needs no decision")).hint(hint));
         }
     }
     Ok(())
@@ -122,7 +124,7 @@ _ => "Run the command without --decide to list the partitions that need one.",
 
 /// Fails if a plan for one partition had to leave it unchanged. `verb` names the action, such as "truncate".
 pub(crate) fn check_not_refused(plan: &RecoveryPlan, verb: &str, partition: &TopicPartition) -> Result<(), OpError> {
-    first_failure(plan).map_or(Ok(()), |(_, cause)| Err(cannot(verb, partition, cause)))
+    first_failure(plan).map_or(Ok(()), |(_, cause)| Err(action_refusal(verb, partition, cause)))
 }
 
 /// Returns the name of the first partition that is refused or unreadable, and the cause.
@@ -133,6 +135,6 @@ pub(super) fn first_failure(plan: &RecoveryPlan) -> Option<(&str, &str)> {
     })
 }
 
-pub(super) fn cannot(verb: &str, partition: impl std::fmt::Display, cause: &str) -> OpError {
+pub(super) fn action_refusal(verb: &str, partition: impl std::fmt::Display, cause: &str) -> OpError {
     OpError::refused(format!("cannot {verb} {partition}: {cause}")).hint("Nothing was changed.")
 }

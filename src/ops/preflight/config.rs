@@ -12,8 +12,8 @@ use crate::context::dir_list;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::host::connection::{FaultyListener, listener_faults};
-use crate::host::metadata::read_node;
-use crate::host::ports::{Ports, has_role, unreachable_own_voter};
+use crate::host::metadata::read_local_node;
+use crate::host::ports::{PortCheck, has_role, unreachable_own_voter};
 use crate::host::{Host, VersionBasis, subfolder_finding};
 use crate::log::{FindingCode, Severity};
 use crate::metadata::inspection::AccessKind;
@@ -23,13 +23,13 @@ use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts, not_checked};
 use crate::settings::{
     ConfigCheck, ConfigIssue, ConfigIssueKind, SettingLocation, SettingSource, SettingsError, Sourced, check_log_dirs,
-    visible,
+    reveal_hidden,
 };
 use crate::terms::{KafkaVersion, Order, shell};
 
 const CONFIG: ProblemKind = ProblemKind::Other("config");
 
-/// The first level of `metadata.version` that Kafka 3.8 added. A lower one rules out no release.
+/// The first level of `metadata.version` that Kafka 3.8 added. Below it, every known release counts as possible.
 const FIRST_LEVEL_OF_3_8: i16 = 20;
 
 /// A listener may fail, so there is no all-clear.
@@ -39,12 +39,11 @@ pub(crate) const LISTENER_OUT_OF_REACH: ProblemKind = ProblemKind::Other("listen
 
 /// Adds the problems of the broker's configuration to `problems`, which stay sorted by severity.
 pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec<Problem>) {
-    replace_problems_of_mounts(host, problems);
+    replace_mount_point_problems(host, problems);
     protect_nested_log_dirs(host, problems);
     problems.extend(kraft_files_in_zookeeper_mode(host, facts));
-    if let Some(edit) = other_log_dirs_in_use(host) {
-        let absent = problems.iter_mut().filter(|problem| problem.finding.code == FindingCode::LogDir);
-        for problem in absent {
+    if let Some(edit) = dropped_log_dirs_problem(host) {
+        for problem in problems.iter_mut().filter(|problem| problem.finding.code == FindingCode::LogDir) {
             problem.finding.next =
                 format!("If log.dirs has a typo, revert the edit. Otherwise: {}", problem.finding.next);
         }
@@ -60,10 +59,12 @@ pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec
 }
 
 /// Reports a broker whose `log.dirs` lost a dir after it started.
-pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
-    let used = dropped_log_dirs(&host.candidate, &host.broker_state);
-    used.first()?;
-    let used = dir_list(&used);
+pub(crate) fn dropped_log_dirs_problem(host: &Host) -> Option<Problem> {
+    let dropped = dropped_log_dirs(&host.candidate, &host.broker_state);
+    if dropped.is_empty() {
+        return None;
+    }
+    let used = dir_list(&dropped);
     let path = host.candidate.broker.path.as_ref()?.display();
     let text = format!("The running broker uses {used}, which log.dirs no longer names.");
     let next = format!(
@@ -77,46 +78,48 @@ fn setting_problems(host: &Host) -> Vec<Problem> {
     let broker = &host.candidate.broker;
     let Some(path) = &broker.path else {
         let text = "The broker's configuration was not checked: no server.properties is known.";
-        return vec![unchecked(text).next("Name the file with --config FILE.")];
+        return vec![unchecked_config(text).next("Name the file with --config FILE.")];
     };
-    // The file is read again: the operator may have corrected it since the dashboard opened. A pipe can be read only once.
+    // The file is read again, because the operator may have corrected it by now. A pipe can be read only once.
     let check = if path.is_file() || !path.exists() {
-        let launch = &host.launch;
-        ConfigCheck::read(path, launch.overrides.clone(), launch.jar_dirs.clone())
+        ConfigCheck::read(path, host.launch.overrides.clone(), host.launch.jar_dirs.clone())
     } else {
-        Ok(ConfigCheck::of_settings(broker.properties.clone()))
+        Ok(ConfigCheck::from_settings(broker.properties.clone()))
     };
     let check = match check {
         Ok(check) => {
             let launch = host.launch.clone();
-            check.partial(launch.is_config_derived).with_paths(Arc::new(move |path| launch.on_host(path)))
+            check
+                .with_partial_settings(launch.is_config_derived)
+                .with_host_paths(Arc::new(move |path| launch.on_host(path)))
         }
         Err(error) => {
             let text = format!("The broker's configuration was not checked: {error}.");
-            let problem = unchecked(&text).next("Check the path and the permissions of the file.");
+            let problem = unchecked_config(&text).next("Check the path and the permissions of the file.");
             return vec![problem.severity(Severity::Warning)];
         }
     };
     let issues = match host.version.basis {
         VersionBasis::Given | VersionBasis::Detected => check.issues(host.version.version),
-        VersionBasis::Assumed => check.issues_between(oldest_possible(host), host.version.version),
+        VersionBasis::Guessed => check.issues_between(oldest_possible_release(host), host.version.version),
     };
-    // One mistake gives one problem.
+    // The checks below are skipped where they would report the same mistake again.
     let is_rejected = issues.iter().any(|issue| issue.kind == ConfigIssueKind::Rejected);
     let doubts_voters = issues.iter().any(|issue| issue.key == "controller.quorum.voters");
-    let mut problems: Vec<_> = issues.into_iter().map(|issue| problem_of(host, path, issue)).collect();
+    let mut problems: Vec<_> = issues.into_iter().map(|issue| issue_problem(host, path, issue)).collect();
     if !is_rejected {
-        problems.extend(listener_problems(host));
-        problems.extend(locked_out(host));
+        problems.extend(listener_problems(host, path));
+        problems.extend(authorizer_problem(host));
     }
-    if !is_rejected && !doubts_voters && host.access().controllers == Ports::Try {
+    if !is_rejected && !doubts_voters && host.access().controllers == PortCheck::Probe {
         problems.extend(own_voter_problem(host));
     }
     problems
 }
 
-/// Reports a node whose own authorizer denies everything, and so the registration of its broker too.
-fn locked_out(host: &Host) -> Option<Problem> {
+/// Reports a node whose own authorizer denies everything, and so the registration of its broker too. It skips a
+/// configuration that is derived from a container's variables, because the image may add more settings.
+fn authorizer_problem(host: &Host) -> Option<Problem> {
     let broker = &host.candidate.broker;
     let setting = |key: &str| broker.properties.get(key).map_or("", |value| value.trim());
     let allows_nobody = setting("authorizer.class.name") == "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -126,8 +129,8 @@ fn locked_out(host: &Host) -> Option<Problem> {
     if !allows_nobody || !is_combined || host.launch.is_config_derived {
         return None;
     }
-    let node = read_node(host).ok()?;
-    if node.records.state.count(AccessKind::Acl) > 0 || !node.records.is_whole() {
+    let node = read_local_node(host).ok()?;
+    if node.records.state.access_count(AccessKind::Acl) > 0 || !node.records.is_gapless_metadata() {
         return None;
     }
     let text = "The authorizer denies every request, because super.users is empty and the cluster has no ACL. The broker cannot \
@@ -136,12 +139,12 @@ fn locked_out(host: &Host) -> Option<Problem> {
     Some(problem.kind(CONFIG).next("Add the principal of each broker and controller to super.users."))
 }
 
-fn unchecked(text: &str) -> Problem {
+fn unchecked_config(text: &str) -> Problem {
     Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).kind(ProblemKind::ConfigUnchecked)
 }
 
 /// Returns the oldest release that can read the node's metadata.
-fn oldest_possible(host: &Host) -> KafkaVersion {
+fn oldest_possible_release(host: &Host) -> KafkaVersion {
     let level = host.topics().metadata_version.unwrap_or_default();
     if level < FIRST_LEVEL_OF_3_8 {
         return KafkaVersion::OLDEST_KNOWN;
@@ -150,42 +153,42 @@ fn oldest_possible(host: &Host) -> KafkaVersion {
     first.map_or(KafkaVersion::NEWEST_KNOWN, |(major, minor)| KafkaVersion::new(major, minor, 0))
 }
 
-/// Turns an `issue` into a problem that names the line, variable or override with the setting. A doubt counts for less
-/// if the broker is running, because Kafka has accepted its configuration.
-fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
-    let variable = host.launch.variable_of(&issue.key);
+/// Turns an `issue` into a problem that names the line, variable or override with the setting. An issue that is only
+/// suspected or unverified is less severe if the broker is running, because Kafka has accepted its configuration.
+fn issue_problem(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
+    let variable = host.launch.variable_for_setting(&issue.key);
     let (text, line) = match issue.origin {
         SettingLocation::Line(_) if let Some(name) = variable => {
-            (format!("Variable {}: {}", visible(name), issue.text), None)
+            (format!("Variable {}: {}", reveal_hidden(name), issue.text), None)
         }
         SettingLocation::Line(line) => (issue.text, Some(line)),
         SettingLocation::Nowhere => (issue.text, None),
         SettingLocation::Override => {
-            let key = visible(&issue.key);
+            let key = reveal_hidden(&issue.key);
             (format!("{} The value is from --override {key} on the broker's command line.", issue.text), None)
         }
     };
-    // A running broker has accepted what krescue cannot judge.
     let is_running = host.broker_state.is_running();
-    let is_release_known = host.version.basis != VersionBasis::Assumed;
+    let is_release_known = host.version.basis != VersionBasis::Guessed;
     let problem = |at_startup, text: String| Problem::new(FindingCode::ConfigInvalid, at_startup, text).kind(CONFIG);
     let problem = match issue.kind {
         ConfigIssueKind::Rejected => problem(StartupEffect::Exits, format!("{text} The broker will not start.")),
         ConfigIssueKind::Suspicious if is_release_known || !is_running => {
             problem(StartupEffect::Nothing, text).severity(Severity::Warning)
         }
-        _ if is_running => unchecked(&text),
-        _ => unchecked(&text).severity(Severity::Warning),
+        _ if is_running => unchecked_config(&text),
+        _ => unchecked_config(&text).severity(Severity::Warning),
     };
     // An edit of a generated file would not last.
     let is_generated = variable.is_some() || host.launch.is_config_derived;
-    if is_generated { problem } else { problem.file(path.display().to_string()).line(line) }.next(issue.next)
+    let problem = if is_generated { problem } else { problem.file(path.display().to_string()).line(line) };
+    problem.next(issue.next)
 }
 
 /// Fails with advice if one of `dirs`, which `flag` names, has the log dir inside it.
 pub(crate) fn refuse_mount_points(dirs: &[PathBuf], flag: &'static str) -> Result<(), OpError> {
     let checked = check_log_dirs(&Sourced::new(dirs.to_vec(), SettingSource::Flag { name: flag }));
-    let mut broken = checked.into_iter().flat_map(|checked| checked.broken);
+    let mut broken = checked.into_iter().flat_map(|checked| checked.errors);
     match broken.find(|error| matches!(error, SettingsError::LogDirInSubfolder { .. })) {
         Some(error) => {
             Err(OpError::usage(error.to_string()).code(ErrorCode::LogDirInvalid).hint("Name the log dir inside it."))
@@ -194,21 +197,23 @@ pub(crate) fn refuse_mount_points(dirs: &[PathBuf], flag: &'static str) -> Resul
     }
 }
 
-/// Replaces all problems of a directory that is not the log dir. Their advice and fixes would move or format the broker's data.
-fn replace_problems_of_mounts(host: &Host, problems: &mut Vec<Problem>) {
-    for error in host.broken.iter() {
+/// Leaves one problem for each configured dir that is only the mount point, with the real log dir inside it. The advice
+/// and the fixes of its other problems would move or format the broker's data.
+fn replace_mount_point_problems(host: &Host, problems: &mut Vec<Problem>) {
+    for error in host.log_dir_errors.iter() {
         let Some((mount, mut finding)) = subfolder_finding(error) else {
             continue;
         };
+        // For a container, the advice is to put the inner dir in log.dirs, with the paths that the broker sees.
         if let SettingsError::LogDirInSubfolder { inside, .. } = error
             && host.launch.is_in_container()
             && host.candidate.has_configured_log_dirs()
         {
             let broker = &host.candidate.broker;
-            let view = host.launch.view();
+            let view = host.launch.broker_view();
             let dirs = broker.log_dirs.value.iter();
             let dirs = dirs.flat_map(|dir| if *dir == mount { inside.as_slice() } else { std::slice::from_ref(dir) });
-            let file = broker.path.as_ref().map(|path| view.path(path));
+            let file = broker.path.as_ref().map(|path| view.broker_path(path));
             if broker.log_dirs.value.contains(&mount) {
                 finding.next = view.config_change((file.as_deref(), None), dirs.map(PathBuf::as_path), None);
             }
@@ -253,10 +258,7 @@ fn kraft_files_in_zookeeper_mode(host: &Host, facts: &StartupFacts) -> Vec<Probl
     dirs.map(|dir| problem.clone().kind(ProblemKind::Other("meta_properties")).dir(&dir.path)).collect()
 }
 
-fn listener_problems(host: &Host) -> Vec<Problem> {
-    let Some(path) = &host.candidate.broker.path else {
-        return Vec::new();
-    };
+fn listener_problems(host: &Host, path: &Path) -> Vec<Problem> {
     let problem = |FaultyListener { name, fault, setting }| {
         let (key, line) = setting.map_or((fault.key, None), |(key, line)| (key, Some(line)));
         let origin = match line {
@@ -266,16 +268,16 @@ fn listener_problems(host: &Host) -> Vec<Problem> {
         };
         let next = "Correct the setting, or the file that it names.";
         let of_issue =
-            |kind, text| problem_of(host, path, ConfigIssue { kind, key, origin, text, next: next.to_owned() });
+            |kind, text| issue_problem(host, path, ConfigIssue { kind, key, origin, text, next: next.to_owned() });
         let cause = fault.cause;
         match fault.effect {
-            ListenerEffect::Exits => {
+            ListenerEffect::KafkaExits => {
                 of_issue(ConfigIssueKind::Rejected, format!("Listener {name} cannot start: {cause}."))
             }
             ListenerEffect::RefusesClients => {
                 of_issue(ConfigIssueKind::Suspicious, format!("Clients cannot connect to listener {name}: {cause}."))
             }
-            ListenerEffect::Unconfirmed => {
+            ListenerEffect::KafkaMayExit => {
                 let problem = not_checked(format!("It is unknown whether listener {name} can start: {cause}."));
                 let next = "Correct that, unless the broker gets it in a way that krescue does not see. \
                             To have a JAAS file checked, name it in KAFKA_OPTS.";
@@ -283,7 +285,7 @@ fn listener_problems(host: &Host) -> Vec<Problem> {
                 let severity = if host.broker_state.is_running() { Severity::Routine } else { Severity::Warning };
                 problem.kind(LISTENER_UNCONFIRMED).severity(severity).next(next)
             }
-            ListenerEffect::OutOfReach => {
+            ListenerEffect::NotCheckable => {
                 let text = format!("Listener {name} was not fully checked: {cause}.");
                 Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).kind(LISTENER_OUT_OF_REACH)
             }

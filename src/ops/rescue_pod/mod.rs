@@ -21,7 +21,7 @@ use serde_json::{Map, Value, json};
 use self::storage::{RescueStorage, Vendor};
 use crate::client::linking::is_static;
 use crate::context::dir_list;
-use crate::host::pod::spec::{self, BrokerPod, OperatorPause, text};
+use crate::host::pod::spec::{self, BrokerPod, OperatorPause, text_at};
 use crate::ops::{Exit, OpError};
 use crate::terms::{CommandLine, KafkaVersion, shell};
 
@@ -32,7 +32,7 @@ const SCRATCH: &str = "/krescue";
 const PLAIN_IMAGE: &str = "docker.io/library/debian:13-slim";
 const SCRATCH_VOLUME: &str = "krescue-scratch";
 /// The fields that let the rescue pod run wherever the broker may run, with the same rights.
-const INHERITED: [&str; 8] = [
+const INHERITED_FIELDS: [&str; 8] = [
     "hostUsers",
     "imagePullSecrets",
     "nodeSelector",
@@ -88,8 +88,10 @@ impl RescuePod {
     /// Reads the broker's pod from `input`, which errors call `source`.
     /// It refuses if deleting the pod would delete a log dir.
     pub(crate) fn make(input: &mut dyn Read, source: &str, request: &RescueRequest) -> Result<Self, OpError> {
-        let json = spec::read(input, source)?;
-        let pod = BrokerPod::of(&json, request.container.as_deref())?.without_hold();
+        let json = spec::read_pod_json(input, source)?;
+        // `kubectl krescue --hold` replaces the pod's image to keep the broker down. `without_hold` puts the original
+        // back.
+        let pod = BrokerPod::from_json(&json, request.container.as_deref())?.without_hold();
         let vendor = Vendor::of(&pod);
         let storage = RescueStorage::of(&pod, vendor, request.log_dirs.as_deref())?;
         let version = request.kafka_version.or_else(|| vendor?.kafka_version(&pod));
@@ -111,7 +113,10 @@ impl RescuePod {
             vendor,
             kafka_version: version.map(|version| version.to_string()),
             warnings,
-            is_complete: storage.log_dirs.is_some() && storage.doubt.is_none() && version.is_some() && hold.is_known,
+            is_complete: storage.log_dirs.is_some()
+                && storage.log_dirs_caveat.is_none()
+                && version.is_some()
+                && hold.knows_owner,
             steps: steps(&pod, hold, request.image.is_none()),
             log_dirs: storage.log_dirs,
             manifest,
@@ -133,6 +138,7 @@ pub(crate) struct RescueStep {
     pub(crate) commands: Vec<String>,
 }
 
+/// Returns the rescue pod: one idle container with the broker's volumes, user and scheduling rules.
 fn manifest(
     pod: &BrokerPod<'_>,
     vendor: Option<Vendor>,
@@ -141,8 +147,8 @@ fn manifest(
     request: &RescueRequest,
 ) -> Result<Value, OpError> {
     // The broker's image is already on the node. Apache's is based on Alpine, where only the static binary starts.
-    let own_image = if vendor == Some(Vendor::Apache) && !is_static() { PLAIN_IMAGE } else { pod.image };
-    let image = request.image.as_deref().unwrap_or(own_image);
+    let default_image = if vendor == Some(Vendor::Apache) && !is_static() { PLAIN_IMAGE } else { pod.image };
+    let image = request.image.as_deref().unwrap_or(default_image);
     let run_as = request.run_as.or_else(|| broker_user(pod, vendor));
     if run_as.is_none() && image != pod.image {
         return Err(OpError::usage(format!("the user of the image {} is unknown", pod.image))
@@ -170,7 +176,7 @@ fn manifest(
         "volumeMounts": mounts,
     });
     let mut spec = Map::new();
-    for key in INHERITED {
+    for key in INHERITED_FIELDS {
         let value = pod.json.pointer(&format!("/spec/{key}"));
         spec.extend(value.map(|value| (key.to_owned(), value.clone())));
     }
@@ -187,11 +193,11 @@ fn manifest(
         set("affinity", json!({ "nodeAffinity": affinity }));
     }
     if storage.is_on_node()
-        && let Some(node) = text(pod.json, "/spec/nodeName")
+        && let Some(node) = text_at(pod.json, "/spec/nodeName")
     {
         set("nodeName", node.into());
     }
-    let mut metadata = Map::from_iter([("name".to_owned(), pod.rescue_name().into())]);
+    let mut metadata = Map::from_iter([("name".to_owned(), pod.rescue_pod_name().into())]);
     metadata.extend(pod.namespace.map(|name| ("namespace".to_owned(), name.into())));
     metadata.insert("labels".to_owned(), json!({ "app.kubernetes.io/name": "krescue" }));
     Ok(json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }))
@@ -199,18 +205,18 @@ fn manifest(
 
 /// Returns the user that the broker runs as: from the container, the pod, the pod's status, or the vendor's image.
 fn broker_user(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> Option<RunAs> {
-    let status = pod.status();
-    let id = |setting: &str, reported: &str| {
+    let status = pod.container_status();
+    let read_id = |setting: &str, reported: &str| {
         let of_container = pod.container.pointer(&format!("/securityContext/{setting}"));
         let of_pod = || pod.json.pointer(&format!("/spec/securityContext/{setting}"));
         let of_status = || status?.pointer(&format!("/user/linux/{reported}"));
         of_container.or_else(of_pod).or_else(of_status)?.as_u64()
     };
     let of_image = vendor.map(Vendor::image_user);
-    let user = id("runAsUser", "uid").or(of_image.map(|image_user| image_user.user))?;
+    let user = read_id("runAsUser", "uid").or(of_image.map(|image_user| image_user.user))?;
     // A user that the image does not know gets group 0, in the rescue pod too.
     let image_group = of_image.filter(|image_user| image_user.user == user).and_then(|image_user| image_user.group);
-    Some(RunAs { user, group: id("runAsGroup", "gid").or(image_group) })
+    Some(RunAs { user, group: read_id("runAsGroup", "gid").or(image_group) })
 }
 
 fn security_context(pod: &BrokerPod<'_>, run_as: Option<RunAs>) -> Map<String, Value> {
@@ -243,31 +249,29 @@ fn environment(storage: &RescueStorage, version: Option<KafkaVersion>, config: O
     variables.into_iter().filter_map(variable).collect()
 }
 
-/// The commands that keep a pod from being recreated `before` the repair, and those that undo that `after` it.
+/// The commands that delete the broker's pod and keep it from being recreated, and those that undo this.
 #[derive(Debug, Default)]
 struct HoldDown {
-    before: Vec<String>,
-    after: Vec<String>,
-    /// Whether krescue knows the pod's controller.
-    is_known: bool,
+    stop: Vec<String>,
+    restore: Vec<String>,
+    knows_owner: bool,
     warning: Option<String>,
 }
 
 impl HoldDown {
     /// Saves an object to a file, deletes it without its dependents, and creates it again afterwards.
-    fn remove(&mut self, pod: &BrokerPod<'_>, kind: &str, name: &str) {
+    fn save_and_delete(&mut self, pod: &BrokerPod<'_>, kind: &str, name: &str) {
         let file = format!("{kind}-{name}.yaml");
         let get = kubectl(pod, &["get", kind, name, "-o", "yaml"]);
-        let manner = if kind == "pod" { "--wait=false" } else { "--cascade=orphan" };
-        let delete = kubectl(pod, &["delete", kind, name, manner]);
+        let delete_flag = if kind == "pod" { "--wait=false" } else { "--cascade=orphan" };
+        let delete = kubectl(pod, &["delete", kind, name, delete_flag]);
         // If this line is pasted twice, the first command fails and the saved file is not overwritten.
         let exists = kubectl(pod, &["get", kind, name]);
-        self.before.push(format!("{exists} && {get} > {} && {delete}", shell::quote(&file)));
-        self.after.push(kubectl(pod, &["create", "-f", &file]));
+        self.stop.push(format!("{exists} && {get} > {} && {delete}", shell::quote(&file)));
+        self.restore.push(kubectl(pod, &["create", "-f", &file]));
     }
 }
 
-/// Returns a command in the pod's namespace.
 fn kubectl(pod: &BrokerPod<'_>, words: &[&str]) -> String {
     let namespace = pod.namespace.into_iter().flat_map(|name| ["-n", name]);
     shell::join(["kubectl"].into_iter().chain(namespace).chain(words.iter().copied()))
@@ -277,10 +281,10 @@ fn kubectl(pod: &BrokerPod<'_>, words: &[&str]) -> String {
 /// Kubernetes operator such as Strimzi is paused first and resumed last, because it would restore the owner.
 fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown {
     let run = |words: &[&str]| kubectl(pod, words);
-    let mut hold = HoldDown { is_known: true, ..HoldDown::default() };
+    let mut hold = HoldDown { knows_owner: true, ..HoldDown::default() };
     let pause = pod.operator_pause();
     // These commands run a second time, once the Kubernetes operator has confirmed its pause.
-    let mut repeated = Vec::new();
+    let mut after_pause = Vec::new();
     let deployment = |replica_set: &str| {
         let hash = pod.label("pod-template-hash")?;
         Some(replica_set.strip_suffix(hash)?.strip_suffix('-')?.to_owned())
@@ -289,35 +293,35 @@ fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown {
         // The pause does not stop the controller of a StrimziPodSet. The operator recreates the set when it resumes.
         Some((kind, name)) if vendor == Some(Vendor::Strimzi) && pause.is_some() => {
             let kind = kind.to_ascii_lowercase();
-            hold.before = vec![run(&["delete", &kind, name, "--cascade=orphan"])];
-            repeated.push(run(&["delete", &kind, name, "--cascade=orphan", "--ignore-not-found"]));
+            hold.stop = vec![run(&["delete", &kind, name, "--cascade=orphan"])];
+            after_pause.push(run(&["delete", &kind, name, "--cascade=orphan", "--ignore-not-found"]));
         }
-        Some(("StatefulSet", name)) => hold.remove(pod, "statefulset", name),
+        Some(("StatefulSet", name)) => hold.save_and_delete(pod, "statefulset", name),
         Some(("ReplicaSet", name)) => {
             let deployment = deployment(name);
             let (kind, name) = deployment.as_deref().map_or(("replicaset", name), |name| ("deployment", name));
-            hold.before = vec![run(&["scale", kind, name, "--replicas=0"])];
-            hold.after = vec![run(&["scale", kind, name, "--replicas=1"])];
+            hold.stop = vec![run(&["scale", kind, name, "--replicas=0"])];
+            hold.restore = vec![run(&["scale", kind, name, "--replicas=1"])];
         }
         Some((kind, name)) => {
-            hold.is_known = false;
+            hold.knows_owner = false;
             hold.warning = Some(format!(
                 "krescue does not know how to pause the {kind} {name}, which recreates the pod. Stop \
                  its controller before step 1, and start it again after step 4."
             ));
         }
-        None => hold.remove(pod, "pod", pod.name),
+        None => hold.save_and_delete(pod, "pod", pod.name),
     }
-    hold.before.extend(delete_pod(pod));
+    hold.stop.extend(delete_pod(pod));
     if let Some(OperatorPause { resource, name, annotation, condition }) = pause {
-        hold.before.insert(0, run(&["annotate", &resource, name, &format!("{annotation}=true"), "--overwrite"]));
+        hold.stop.insert(0, run(&["annotate", &resource, name, &format!("{annotation}=true"), "--overwrite"]));
         // The operator first finishes its reconciliation. That takes minutes in a crash loop, and may recreate the pod.
         if let Some(condition) = condition {
-            hold.before.push(run(&["wait", &resource, name, &format!("--for=condition={condition}"), "--timeout=10m"]));
-            hold.before.extend(repeated);
-            hold.before.extend(delete_pod(pod));
+            hold.stop.push(run(&["wait", &resource, name, &format!("--for=condition={condition}"), "--timeout=10m"]));
+            hold.stop.extend(after_pause);
+            hold.stop.extend(delete_pod(pod));
         }
-        hold.after.push(run(&["annotate", &resource, name, &format!("{annotation}-")]));
+        hold.restore.push(run(&["annotate", &resource, name, &format!("{annotation}-")]));
     }
     hold
 }
@@ -331,7 +335,7 @@ fn delete_pod(pod: &BrokerPod<'_>) -> Vec<String> {
     if !is_restarting(pod) {
         return vec![delete];
     }
-    let container = text(pod.container, "/name").unwrap_or_default();
+    let container = text_at(pod.container, "/name").unwrap_or_default();
     let has_no_kafka = kubectl(pod, &["exec", pod.name, "-c", container, "--", "sh", "-c", HAS_NO_KAFKA]);
     let kill = kubectl(pod, &["delete", "pod", pod.name, "--grace-period=1"]);
     vec![format!("if {has_no_kafka} 2>/dev/null; then {kill}; fi"), delete]
@@ -339,7 +343,7 @@ fn delete_pod(pod: &BrokerPod<'_>) -> Vec<String> {
 
 /// Checks whether the broker's container has ended before, and has not become ready since.
 fn is_restarting(pod: &BrokerPod<'_>) -> bool {
-    let Some(status) = pod.status() else {
+    let Some(status) = pod.container_status() else {
         return false;
     };
     let has_ended = status.pointer("/lastState/terminated").or(status.pointer("/state/terminated")).is_some();
@@ -348,7 +352,7 @@ fn is_restarting(pod: &BrokerPod<'_>) -> bool {
 
 /// Returns the four steps of the rescue. `copies_binary` is set if the image has no krescue.
 fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) -> Vec<RescueStep> {
-    let name = pod.rescue_name();
+    let name = pod.rescue_pod_name();
     let mut start = vec![
         kubectl(pod, &["create", "-f", "rescue-pod.yaml"]),
         kubectl(pod, &["wait", "pod", &name, "--for=condition=Ready", "--timeout=10m"]),
@@ -364,7 +368,7 @@ fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) -> Vec<Rescue
         step(
             "hold_down",
             "Hold the broker down. The other brokers keep running. First suspend any GitOps tool that would undo this.",
-            hold.before,
+            hold.stop,
         ),
         step("start", "Start the rescue pod from this manifest, saved as rescue-pod.yaml.", start),
         step(
@@ -375,7 +379,7 @@ fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) -> Vec<Rescue
         step(
             "bring_back",
             "Bring the broker back.",
-            [vec![kubectl(pod, &["delete", "pod", &name])], hold.after].concat(),
+            [vec![kubectl(pod, &["delete", "pod", &name])], hold.restore].concat(),
         ),
     ]
 }

@@ -10,7 +10,8 @@ use serde_json::{Map, Value, json};
 
 use super::{RunAs, SCRATCH};
 use crate::host::pod::spec::{
-    BrokerPod, CONFLUENT_TYPE, ImageSetting, PodValue, STRIMZI_CLUSTER, is_persistent, items, mount_path, text,
+    BrokerPod, CONFLUENT_TYPE_LABEL, ImageSetting, PodValue, STRIMZI_CLUSTER_LABEL, is_persistent, items_at,
+    mount_path, text_at,
 };
 use crate::observe::version_of_jar_name;
 use crate::ops::{ErrorCode, OpError};
@@ -35,67 +36,37 @@ pub(super) struct RescueStorage {
     pub(super) volumes: Vec<Value>,
     /// Their mounts, at the same paths as in the broker's container.
     pub(super) mounts: Vec<Value>,
-    /// `None` if the log dirs are unknown.
     pub(super) log_dirs: Option<Vec<PathBuf>>,
     /// A state dir on a volume, outside the log dirs.
     lasting_state_dir: Option<PathBuf>,
     /// Why the broker may have data in other dirs.
-    pub(super) doubt: Option<&'static str>,
+    pub(super) log_dirs_caveat: Option<&'static str>,
 }
 
 impl RescueStorage {
     /// Finds the volumes to mount, the log dirs, and a place for the state dir. `given` replaces the log dirs that the
     /// pod implies.
-    ///
-    /// A configured log dir that would be deleted with the pod is an error. If it is only the image's default, the
-    /// guess is probably wrong, so the log dirs count as unknown.
     pub(super) fn of(pod: &BrokerPod<'_>, vendor: Option<Vendor>, given: Option<&[PathBuf]>) -> Result<Self, OpError> {
-        let all_mounts = items(pod.container, "/volumeMounts");
-        let volume_of = |mount: &Value| pod.volume_of(mount);
-        // The innermost mount has the dir. `max_by_key` compares paths, and a longer prefix is greater.
-        let mount_of = |dir: &Path| {
-            let around = all_mounts.iter().filter(|mount| dir.starts_with(mount_path(mount)));
-            around.max_by_key(|mount| mount_path(mount))
-        };
-        let outlives_pod = |dir: &PathBuf| mount_of(dir).and_then(volume_of).is_some_and(is_persistent);
-
-        let shown = LOG_DIRS.in_pod(pod);
-        let shown_metadata = METADATA_DIR.in_pod(pod);
-        // Strimzi's log dirs cannot be configured. Another vendor's may be, in a file that is not part of the pod.
-        let is_strimzi = vendor == Some(Vendor::Strimzi);
-        let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(&shown));
-        let is_certain = configured.is_some() || is_strimzi;
-        let has_default = shown == PodValue::Unset || is_strimzi;
-        let dirs = match (configured, vendor) {
-            (Some(dirs), _) => dirs,
-            (None, Some(vendor)) if has_default => vendor.default_log_dirs(pod),
-            (None, _) => Vec::new(),
-        };
-        let log_dirs = match dirs.iter().find(|dir| !outlives_pod(dir)) {
-            Some(dir) if is_certain => {
-                return Err(refusal(format!("the log dir {} is not on a persistent volume", dir.display())));
-            }
-            None if !dirs.is_empty() => Some(dirs),
-            _ => None,
-        };
-
+        let log_dirs_setting = LOG_DIRS.value_in_pod(pod);
+        let metadata_setting = METADATA_DIR.value_in_pod(pod);
+        let log_dirs = find_log_dirs(pod, vendor, given, &log_dirs_setting)?;
         let known_dirs = log_dirs.as_deref().unwrap_or_default();
-        let metadata_dir = dirs_of(&shown_metadata);
+        let metadata_dir = dirs_of(&metadata_setting);
         let data_dirs = [known_dirs, metadata_dir.as_deref().unwrap_or_default()].concat();
-        if let Some(dir) = data_dirs.iter().find(|dir| !outlives_pod(dir)) {
+        if let Some(dir) = data_dirs.iter().find(|dir| !outlives_pod(pod, dir)) {
             let text = format!("the metadata log dir {} is not on a persistent volume", dir.display());
             return Err(refusal(text));
         }
-        let data_mounts: Vec<&Value> = data_dirs.iter().filter_map(|dir| mount_of(dir)).collect();
+        let data_mounts: Vec<&Value> = data_dirs.iter().filter_map(|dir| innermost_mount(pod, dir)).collect();
         if given.is_none() && matches!(vendor, Some(Vendor::Confluent | Vendor::Apache)) {
             let mut mounted = data_dirs.iter().zip(&data_mounts);
             mounted.try_for_each(|(dir, mount)| check_image_volume(pod, dir, mount))?;
         }
         let mut volumes = Vec::new();
         let mut mounts = Vec::new();
-        for mount in all_mounts {
+        for mount in items_at(pod.container, "/volumeMounts") {
             let is_needed = |volume: &&Value| is_claim(volume) || data_mounts.contains(&mount);
-            if let Some(volume) = volume_of(mount).filter(is_needed) {
+            if let Some(volume) = pod.volume_of(mount).filter(is_needed) {
                 mounts.push(rescue_mount(pod, mount)?);
                 if !volumes.contains(volume) {
                     volumes.push(volume.clone());
@@ -112,13 +83,10 @@ impl RescueStorage {
             .chain(writable)
             .map(|mount| mount_path(mount).join("krescue"))
             .find(|state| !data_dirs.iter().any(|dir| state.starts_with(dir)));
-        Ok(Self {
-            volumes,
-            mounts,
-            log_dirs,
-            lasting_state_dir,
-            doubt: if given.is_none() && !is_strimzi { doubt(pod, &shown, &shown_metadata) } else { None },
-        })
+        let are_dirs_certain = given.is_some() || vendor == Some(Vendor::Strimzi);
+        let log_dirs_caveat =
+            if are_dirs_certain { None } else { why_dirs_may_differ(pod, &log_dirs_setting, &metadata_setting) };
+        Ok(Self { volumes, mounts, log_dirs, lasting_state_dir, log_dirs_caveat })
     }
 
     pub(super) fn state_dir(&self) -> PathBuf {
@@ -140,21 +108,57 @@ impl RescueStorage {
                 paths.collect::<Vec<_>>().join(", ")
             )];
         }
-        let lost = self.lasting_state_dir.is_none().then(|| {
+        let temporary_state = self.lasting_state_dir.is_none().then(|| {
             format!(
                 "The volumes have no place outside the log dirs, so the state dir is {}. Its backups for \
                  undo are deleted with the rescue pod.",
                 self.state_dir().display()
             )
         });
-        let assumed = self.doubt.map(|doubt| {
+        let uncertain_dirs = self.log_dirs_caveat.map(|doubt| {
             format!(
                 "{doubt} Look up log.dirs and metadata.log.dir in the broker's configuration before you delete its pod, \
                  and run this again with --log-dirs."
             )
         });
-        assumed.into_iter().chain(lost).collect()
+        uncertain_dirs.into_iter().chain(temporary_state).collect()
     }
+}
+
+/// Returns the `given` log dirs, or else those of the pod's `setting`, or else the vendor's default.
+///
+/// A configured log dir that would be deleted with the pod is an error. If it is only the image's default, the guess is
+/// probably wrong, so the result is `None`.
+fn find_log_dirs(
+    pod: &BrokerPod<'_>,
+    vendor: Option<Vendor>,
+    given: Option<&[PathBuf]>,
+    setting: &PodValue,
+) -> Result<Option<Vec<PathBuf>>, OpError> {
+    // Strimzi's log dirs cannot be configured. Another vendor's may be, in a file that is not part of the pod.
+    let is_strimzi = vendor == Some(Vendor::Strimzi);
+    let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(setting));
+    let is_certain = configured.is_some() || is_strimzi;
+    let dirs = match (configured, vendor) {
+        (Some(dirs), _) => dirs,
+        (None, Some(vendor)) if *setting == PodValue::Unset || is_strimzi => vendor.default_log_dirs(pod),
+        (None, _) => Vec::new(),
+    };
+    match dirs.iter().find(|dir| !outlives_pod(pod, dir)) {
+        Some(dir) if is_certain => Err(refusal(format!("the log dir {} is not on a persistent volume", dir.display()))),
+        None if !dirs.is_empty() => Ok(Some(dirs)),
+        _ => Ok(None),
+    }
+}
+
+/// Returns the mount that has `dir`. Paths are compared, and a longer prefix is greater.
+fn innermost_mount<'a>(pod: &'a BrokerPod<'_>, dir: &Path) -> Option<&'a Value> {
+    let around = items_at(pod.container, "/volumeMounts").iter().filter(|mount| dir.starts_with(mount_path(mount)));
+    around.max_by_key(|mount| mount_path(mount))
+}
+
+fn outlives_pod(pod: &BrokerPod<'_>, dir: &Path) -> bool {
+    innermost_mount(pod, dir).and_then(|mount| pod.volume_of(mount)).is_some_and(is_persistent)
 }
 
 fn is_claim(volume: &Value) -> bool {
@@ -187,8 +191,8 @@ fn check_image_volume(pod: &BrokerPod<'_>, dir: &Path, mount: &Value) -> Result<
     .hint("If it is the claim's, name the log dirs with --log-dirs."))
 }
 
-fn dirs_of(shown: &PodValue) -> Option<Vec<PathBuf>> {
-    let (PodValue::Value(list) | PodValue::Doubtful(list)) = shown else {
+fn dirs_of(setting: &PodValue) -> Option<Vec<PathBuf>> {
+    let (PodValue::Value(list) | PodValue::MaybeOverridden(list)) = setting else {
         return None;
     };
     let dirs = list.split(',').map(str::trim).filter(|dir| !dir.is_empty());
@@ -196,11 +200,11 @@ fn dirs_of(shown: &PodValue) -> Option<Vec<PathBuf>> {
 }
 
 /// Returns why the dirs that the pod shows may not be those of the broker.
-fn doubt(pod: &BrokerPod<'_>, log_dirs: &PodValue, metadata_dir: &PodValue) -> Option<&'static str> {
+fn why_dirs_may_differ(pod: &BrokerPod<'_>, log_dirs: &PodValue, metadata_dir: &PodValue) -> Option<&'static str> {
     match (log_dirs, metadata_dir) {
-        (PodValue::Doubtful(_), _) => Some("The pod's command may change the log dirs."),
+        (PodValue::MaybeOverridden(_), _) => Some("The pod's command may change the log dirs."),
         (_, PodValue::Hidden) => Some("The pod sets metadata.log.dir to a value that it does not show."),
-        (PodValue::Unset, _) if !items(pod.container, "/envFrom").is_empty() => {
+        (PodValue::Unset, _) if !items_at(pod.container, "/envFrom").is_empty() => {
             Some("The log dirs are the image's default, but a variable from envFrom may replace it.")
         }
         (PodValue::Unset, _) if mounts_config(pod) => {
@@ -212,7 +216,7 @@ fn doubt(pod: &BrokerPod<'_>, log_dirs: &PodValue, metadata_dir: &PodValue) -> O
 
 /// Checks whether the pod gets its `server.properties` from outside. An `emptyDir` holds one that a chart generates.
 fn mounts_config(pod: &BrokerPod<'_>) -> bool {
-    items(pod.container, "/volumeMounts").iter().any(|mount| {
+    items_at(pod.container, "/volumeMounts").iter().any(|mount| {
         let path = mount_path(mount);
         let volume = pod.volume_of(mount);
         (path.ends_with("server.properties") || CONFIG_DIRS.iter().any(|dir| path == Path::new(dir)))
@@ -226,8 +230,8 @@ fn rescue_mount(pod: &BrokerPod<'_>, mount: &Value) -> Result<Value, OpError> {
     for key in ["name", "mountPath", "subPath", "readOnly"] {
         copy.extend(mount.get(key).map(|value| (key.to_owned(), value.clone())));
     }
-    if let Some(template) = text(mount, "/subPathExpr") {
-        let path = pod.expand(template).ok_or_else(|| {
+    if let Some(template) = text_at(mount, "/subPathExpr") {
+        let path = pod.expand_variables(template).ok_or_else(|| {
             OpError::usage(format!("the subPathExpr {template} depends on a value outside the pod"))
                 .code(ErrorCode::FileInvalid)
                 .hint("Replace it in the input with a subPath that has the value.")
@@ -259,7 +263,7 @@ impl Vendor {
     /// Recognizes the vendor by the pod's labels and variables too, because a mirror may rename the image.
     pub(super) fn of(pod: &BrokerPod<'_>) -> Option<Self> {
         let image = pod.image;
-        if pod.label(STRIMZI_CLUSTER).is_some() || image.contains("strimzi/kafka") {
+        if pod.label(STRIMZI_CLUSTER_LABEL).is_some() || image.contains("strimzi/kafka") {
             Some(Self::Strimzi)
         } else if image.contains("bitnami") || pod.variable("BITNAMI_DEBUG").is_some() {
             Some(Self::Bitnami)
@@ -268,7 +272,7 @@ impl Vendor {
         } else if image.contains("apache/kafka") {
             Some(Self::Apache)
         } else {
-            pod.label(CONFLUENT_TYPE).map(|_| Self::Confluent)
+            pod.label(CONFLUENT_TYPE_LABEL).map(|_| Self::Confluent)
         }
     }
 
@@ -284,10 +288,10 @@ impl Vendor {
     /// Returns the log dirs that the vendor uses unless they are configured.
     fn default_log_dirs(self, pod: &BrokerPod<'_>) -> Vec<PathBuf> {
         // Each of these mounts a data volume under a name that starts with `data`.
-        let data_mounts = items(pod.container, "/volumeMounts").iter().filter_map(|mount| {
-            let number = text(mount, "/name")?.strip_prefix("data")?.trim_start_matches('-');
+        let data_mounts = items_at(pod.container, "/volumeMounts").iter().filter_map(|mount| {
+            let number = text_at(mount, "/name")?.strip_prefix("data")?.trim_start_matches('-');
             let is_data = number.bytes().all(|byte| byte.is_ascii_digit());
-            if is_data { text(mount, "/mountPath").map(Path::new) } else { None }
+            if is_data { text_at(mount, "/mountPath").map(Path::new) } else { None }
         });
         let below = |name: &str| -> Vec<PathBuf> { data_mounts.map(|mount| mount.join(name)).collect() };
         match self {
@@ -301,7 +305,7 @@ impl Vendor {
                 let is_chart = pod.label("app.kubernetes.io/managed-by") == Some("Helm");
                 if is_chart && dirs.len() == 1 { dirs } else { vec!["/bitnami/kafka/data".into()] }
             }
-            Self::Confluent if pod.label(CONFLUENT_TYPE).is_some() => below("logs"),
+            Self::Confluent if pod.label(CONFLUENT_TYPE_LABEL).is_some() => below("logs"),
             Self::Confluent => vec!["/var/lib/kafka/data".into()],
             // Its default is under /tmp, so a pod with a volume configures the log dirs somewhere.
             Self::Apache => Vec::new(),
@@ -313,11 +317,11 @@ impl Vendor {
         if self != Self::Strimzi {
             return None;
         }
-        let (name, path) = items(pod.container, "/volumeMounts").iter().find_map(|mount| {
-            let path = Path::new(text(mount, "/mountPath")?);
+        let (name, path) = items_at(pod.container, "/volumeMounts").iter().find_map(|mount| {
+            let path = Path::new(text_at(mount, "/mountPath")?);
             path.ends_with(STRIMZI_CONFIG_DIR).then_some((mount.get("name")?, path))
         })?;
-        let mut volumes = items(pod.json, "/spec/volumes").iter();
+        let mut volumes = items_at(pod.json, "/spec/volumes").iter();
         let volume = volumes.find(|volume| volume.get("name") == Some(name) && volume.get("configMap").is_some())?;
         Some(MountedConfig {
             volume: volume.clone(),
@@ -328,8 +332,8 @@ impl Vendor {
 
     /// Returns the Kafka version from Strimzi's annotation or the image's tag.
     pub(super) fn kafka_version(self, pod: &BrokerPod<'_>) -> Option<KafkaVersion> {
-        let named = pod.image.split('@').next()?.rsplit('/').next()?;
-        let tag = named.split_once(':').map(|(_, tag)| tag);
+        let name_and_tag = pod.image.split('@').next()?.rsplit('/').next()?;
+        let tag = name_and_tag.split_once(':').map(|(_, tag)| tag);
         let version = match self {
             Self::Strimzi => {
                 let of_tag = || Some(tag?.split_once("kafka-")?.1);
@@ -342,6 +346,7 @@ impl Vendor {
         if numbers.len() < 3 || numbers.iter().any(|number| number.parse::<u16>().is_err()) {
             return None;
         }
+        // The parser of jar names knows which Kafka version each Confluent release has.
         let suffix = if self == Self::Confluent { "-ccs" } else { "" };
         let jar = format!("kafka_2.13-{}{suffix}.jar", numbers.join("."));
         Some(version_of_jar_name(&jar)?.version)

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace, pool_of};
+use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace, pool_id_of};
 use crate::engine::{CompactionError, CompactionReader, read_kept_share, read_key_sample, read_key_usage};
 use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::volumes::pressure::pressure_on;
-use crate::plan::cleanup::{DeleteDelay, most_missing_for_copy};
+use crate::plan::cleanup::{DeleteDelay, max_missing_for_copy};
 use crate::plan::retention::compacted_size::KeyBytes;
 use crate::plan::retention::kept_share::{KeptShare, KeySample, cleaned_segments};
 use crate::plan::retention::{HostRetention, LogFacts, RetainedLog};
@@ -24,17 +24,17 @@ use crate::present::text;
 use crate::terms::{Offset, Order};
 
 /// Each partition costs a few seeks, so only this many are sampled.
-const MAX_SAMPLED: usize = 100;
+const MAX_SAMPLED_PARTITIONS: usize = 100;
 /// The keys are sampled in the largest partition of this many topics.
 pub(crate) const MAX_KEY_SAMPLES: usize = 3;
 /// The keys are sampled again once the size of the uncompacted segments has changed by a quarter.
 const RESAMPLE_DIVISOR: u64 = 4;
 /// A topic may soon lack room if it is larger than a quarter of the free space.
 const LARGE_DIVISOR: u64 = 4;
-/// The keys take one pass over a partition, and the sizes another. Millions of keys take more.
+/// A `KeyReader` reads a partition at least twice: for the keys and for their sizes. Millions of keys need more passes.
 const MIN_PASSES: u64 = 2;
 /// How often a partition is read if Kafka keeps replacing its segments.
-const MAX_READS: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;
 
 /// The last sample of a partition's keys, and the state of the partition at that time.
 struct SampledKeys {
@@ -49,26 +49,26 @@ static KEY_SAMPLES: Mutex<BTreeMap<PathBuf, SampledKeys>> = Mutex::new(BTreeMap:
 /// Adds to each compacted partition its kept share, the free space that the log cleaner lacks for its next run, and the
 /// settings that would keep the topic from filling the volume.
 pub(crate) fn add_cleaner_facts(host: &Host, retention: &mut HostRetention) {
+    // `skips_batches` means that this inspection must not read the partitions' record batches.
     if !host.skips_batches() {
         sample_kept_shares(host, &mut retention.logs, &TopicOnVolume::may_lack_room);
     }
     for topic in TopicOnVolume::all(&mut retention.logs) {
         let change = topic.cleaner_change(host);
-        let shared: Vec<&RetainedLog> = topic.logs.iter().map(|log| &**log).collect();
-        let missing = |delay| most_missing_for_copy(&shared, delay, topic.free, retention.now);
-        let as_set = missing(DeleteDelay::AsSet);
-        let without_delay = missing(DeleteDelay::Zero);
+        let logs: Vec<&RetainedLog> = topic.logs.iter().map(|log| &**log).collect();
+        let missing = |delay| max_missing_for_copy(&logs, delay, topic.free, retention.now);
+        let missing_with_delay = missing(DeleteDelay::AsSet);
+        let missing_without_delay = missing(DeleteDelay::Zero);
         for log in topic.logs {
-            log.limits.evidence.missing_for_copy = as_set;
-            log.limits.evidence.missing_without_delay = without_delay;
+            log.limits.evidence.missing_for_copy = missing_with_delay;
+            log.limits.evidence.missing_without_delay = missing_without_delay;
             log.limits.evidence.cleaner_change = change;
         }
     }
 }
 
-/// Notes in the largest compacted partitions how much the log cleaner keeps.
-///
-/// It samples the keys of the topics that seem to get new ones, and of those for which `needs_keys` holds.
+/// Estimates the kept share of the largest compacted partitions from what the log cleaner has kept so far. A sample of
+/// the keys then corrects that estimate, in the topics that seem to get new keys or that `needs_keys` selects.
 pub(crate) fn sample_kept_shares<'a>(
     host: &Host,
     logs: &'a mut [RetainedLog],
@@ -77,31 +77,34 @@ pub(crate) fn sample_kept_shares<'a>(
     let is_cleaned = |log: &&mut RetainedLog| log.limits.policy.compacts() && log.facts.cleaner_offset.is_some();
     let mut cleaned: Vec<_> = logs.iter_mut().filter(is_cleaned).collect();
     cleaned.order_by_cached_key(|log| Reverse(log.facts.bytes()));
-    for log in cleaned.into_iter().take(MAX_SAMPLED) {
-        let dir = dir_of(&log.facts);
+    for log in cleaned.into_iter().take(MAX_SAMPLED_PARTITIONS) {
+        let dir = partition_dir(&log.facts);
         let segments = segment_sizes(&log.facts);
-        log.limits.evidence.kept =
+        log.limits.evidence.kept_share =
             log.facts.cleaner_offset.and_then(|first_dirty| read_kept_share(host.disk(), &dir, &segments, first_dirty));
     }
     if host.broker_state.is_down() && host.skips_batches() {
         return;
     }
-    let has_new_keys = |log: &&mut RetainedLog| log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys);
+    let has_new_keys =
+        |log: &&mut RetainedLog| log.limits.evidence.kept_share.is_some_and(KeptShare::has_mostly_new_keys);
     let mut topics = TopicOnVolume::all(logs);
     topics.retain(|topic| needs_keys(topic) || topic.logs.iter().any(has_new_keys));
     topics.order_by_cached_key(|topic| (!needs_keys(topic), Reverse(topic.bytes())));
     for topic in topics.into_iter().take(MAX_KEY_SAMPLES) {
         let largest = topic.logs.iter().map(|log| &log.facts).max_by_key(|facts| facts.bytes());
-        let sample = largest.and_then(|log| sample_keys(host, &dir_of(log), &segment_sizes(log), log.cleaner_offset));
+        let sample =
+            largest.and_then(|log| sample_keys(host, &partition_dir(log), &segment_sizes(log), log.cleaner_offset));
         let Some(sample) = sample else { continue };
         for log in topic.logs {
-            log.limits.evidence.kept = sample.correct(log.limits.evidence.kept);
+            log.limits.evidence.kept_share = sample.correct(log.limits.evidence.kept_share);
         }
     }
 }
 
 /// Samples the keys of the partition in `dir`, unless this process has a recent sample. `segments` has the base offset
-/// and the size of each segment. The reads are rate-limited unless the broker is known to be stopped.
+/// and the size of each segment, and `first_dirty` is the cleaner's checkpoint. The reads are rate-limited unless the
+/// broker is known to be stopped.
 pub(crate) fn sample_keys(
     host: &Host,
     dir: &Path,
@@ -112,23 +115,22 @@ pub(crate) fn sample_keys(
     let cleaned = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
     let uncleaned_bytes: u64 = segments.iter().skip(cleaned).map(|(_, bytes)| bytes).sum();
     let mut samples = KEY_SAMPLES.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(known) = samples.get(dir)
-        && known.first_dirty == first_dirty
-        && known.uncleaned_bytes.abs_diff(uncleaned_bytes) <= known.uncleaned_bytes / RESAMPLE_DIVISOR
+    if let Some(cached) = samples.get(dir)
+        && cached.first_dirty == first_dirty
+        && cached.uncleaned_bytes.abs_diff(uncleaned_bytes) <= cached.uncleaned_bytes / RESAMPLE_DIVISOR
     {
-        return known.sample;
+        return cached.sample;
     }
     let rate = (!host.broker_state.is_down()).then_some(host.context().settings.live_read_rate.value);
-    let sample = read_key_sample(host.disk(), dir, segments, first_dirty, &ReadRateLimiter::limited(rate));
+    let sample = read_key_sample(host.disk(), dir, segments, first_dirty, &ReadRateLimiter::with_rate(rate));
     samples.insert(dir.to_owned(), SampledKeys { first_dirty, uncleaned_bytes, sample });
     sample
 }
 
-pub(crate) fn dir_of(facts: &LogFacts) -> PathBuf {
+pub(crate) fn partition_dir(facts: &LogFacts) -> PathBuf {
     facts.log_dir.join(&facts.dir_name)
 }
 
-/// Returns the base offset and the size of each segment.
 pub(crate) fn segment_sizes(facts: &LogFacts) -> Vec<(Offset, u64)> {
     facts.segments.iter().map(|segment| (segment.base_offset, segment.bytes)).collect()
 }
@@ -136,17 +138,17 @@ pub(crate) fn segment_sizes(facts: &LogFacts) -> Vec<(Offset, u64)> {
 /// The partitions of one compacted topic on one volume.
 pub(crate) struct TopicOnVolume<'a> {
     pub(crate) logs: Vec<&'a mut RetainedLog>,
-    /// The free bytes of the volume.
     free: u64,
 }
 
 impl<'a> TopicOnVolume<'a> {
+    /// Groups the compacted partitions among `logs` by volume and topic.
     fn all(logs: &'a mut [RetainedLog]) -> Vec<Self> {
         let mut topics: BTreeMap<_, Vec<&mut RetainedLog>> = BTreeMap::new();
-        let mut pools = BTreeMap::new();
+        let mut volume_by_log_dir = BTreeMap::new();
         for log in logs.iter_mut().filter(|log| log.limits.policy.compacts()) {
-            let pool = *pools.entry(log.facts.log_dir.clone()).or_insert_with_key(|dir| pool_of(dir));
-            topics.entry((pool, log.facts.topic_partition.topic.clone())).or_default().push(log);
+            let volume = *volume_by_log_dir.entry(log.facts.log_dir.clone()).or_insert_with_key(|dir| pool_id_of(dir));
+            topics.entry((volume, log.facts.topic_partition.topic.clone())).or_default().push(log);
         }
         let with_space = |logs: Vec<&'a mut RetainedLog>| {
             let free = VolumeSpace::of(&logs.first()?.facts.log_dir).ok()?.free_user;
@@ -183,31 +185,31 @@ impl KeyReader {
     /// Unless the broker is known to be stopped, reads are rate-limited and spare its page cache. `stop` cancels them.
     pub(crate) fn new(context: &Context, is_broker_stopped: bool, stop: Arc<AtomicBool>) -> Self {
         let rate = (!is_broker_stopped).then_some(context.settings.live_read_rate.value);
-        Self { limiter: ReadRateLimiter::limited(rate).until(stop), is_broker_stopped }
+        Self { limiter: ReadRateLimiter::with_rate(rate).with_stop_flag(stop), is_broker_stopped }
     }
 
-    /// Counts the bytes of a partition. `show` gets the progress in percent.
-    pub(crate) fn read(&self, log: &LogFacts, show: &(dyn Fn(u64) + Sync)) -> Result<KeyBytes, CompactionError> {
-        let dir = dir_of(log);
-        for _ in 0..MAX_READS {
-            let before = segment_files(&dir)?;
-            let keys = self.read_once(&dir, log.bytes(), show);
+    /// Counts the bytes of a partition's live, overwritten and deleted keys. `progress` gets a percentage.
+    pub(crate) fn read(&self, log: &LogFacts, progress: &(dyn Fn(u64) + Sync)) -> Result<KeyBytes, CompactionError> {
+        let dir = partition_dir(log);
+        for _ in 0..MAX_ATTEMPTS {
+            let files_before = segment_files(&dir)?;
+            let keys = self.read_once(&dir, log.bytes(), progress);
             // After Kafka has replaced a segment, neither a count nor an error can be trusted.
-            if self.limiter.is_stopped() || before.is_subset(&segment_files(&dir)?) {
+            if self.limiter.is_stopped() || files_before.is_subset(&segment_files(&dir)?) {
                 return keys;
             }
         }
         Err(CompactionError::Changed { path: dir })
     }
 
-    fn read_once(&self, dir: &Path, bytes: u64, show: &(dyn Fn(u64) + Sync)) -> Result<KeyBytes, CompactionError> {
+    fn read_once(&self, dir: &Path, bytes: u64, progress: &(dyn Fn(u64) + Sync)) -> Result<KeyBytes, CompactionError> {
         let counter = AtomicU64::new(0);
         let is_wanted = || {
-            let done = counter.load(Ordering::Relaxed);
+            let bytes_read = counter.load(Ordering::Relaxed);
             // The progress assumes `MIN_PASSES` until the bytes read show more. Reads overlap, so an extra tenth of the
             // size does not count as another pass.
-            let passes = done.saturating_sub(bytes / 10).div_ceil(bytes.max(1)).max(MIN_PASSES);
-            show(text::percent(done, bytes.saturating_mul(passes)).unwrap_or(0).min(99));
+            let passes = bytes_read.saturating_sub(bytes / 10).div_ceil(bytes.max(1)).max(MIN_PASSES);
+            progress(text::percent(bytes_read, bytes.saturating_mul(passes)).unwrap_or(0).min(99));
             !self.limiter.is_stopped()
         };
         let options = ReadOptions { pace: &self.limiter, keeps_cache: !self.is_broker_stopped, counter: &counter };
@@ -215,7 +217,7 @@ impl KeyReader {
         Ok(KeyBytes {
             live: usage.live.bytes,
             overwritten: usage.overwritten.bytes,
-            deleted: usage.deleted.bytes + usage.aborted.bytes,
+            deleted: usage.tombstones.bytes + usage.aborted.bytes,
             other: usage.marker_bytes + usage.undecided_bytes,
         })
     }

@@ -1,8 +1,7 @@
 //! Resolves the log settings of each topic, with the level that set each value, and reports invalid ones.
 //!
 //! A *level* is a place that can set a value. In order of precedence, they are the topic's override, this broker's
-//! dynamic config, the cluster-wide default, `server.properties` and Kafka's default. The `named` overrides come from
-//! `--topic-config`.
+//! dynamic config, the cluster-wide default, `server.properties` and Kafka's default.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +12,7 @@ use crate::host::{Host, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{
     ConfigKey, ConfigLevels, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage, ReportedConfig,
-    SettingsTable, misplaced_broker_keys, misplaced_keys,
+    SettingsTable, misplaced_broker_keys, misplaced_topic_keys,
 };
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
 use crate::settings::Overrides;
@@ -24,7 +23,8 @@ use crate::terms::{KafkaVersion, TopicPartition};
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct EffectiveConfig {
     image: Option<Arc<MetadataImage>>,
-    named: BTreeMap<String, Overrides>,
+    /// The overrides from `--topic-config`, by topic.
+    file_overrides: BTreeMap<String, Overrides>,
     server_properties: BTreeMap<String, String>,
     broker_id: Option<i32>,
     version: KafkaVersion,
@@ -42,7 +42,7 @@ impl EffectiveConfig {
     pub(crate) fn new(host: &Host, topics: &TopicSettings) -> Self {
         Self {
             image: topics.image.clone(),
-            named: topics.named.clone(),
+            file_overrides: topics.file_overrides.clone(),
             server_properties: host.candidate.broker.properties.clone(),
             broker_id: host.node_id(),
             version: host.version.version,
@@ -55,7 +55,7 @@ impl EffectiveConfig {
 
     /// Works like [`Self::new`], without the edits that the running broker has not read.
     pub(crate) fn in_effect(host: &Host, topics: &TopicSettings) -> Self {
-        Self::new(host, topics).without(host.config_edits())
+        Self::new(host, topics).without_edits(host.config_edits())
     }
 
     /// Adds the settings that the running broker reports. They take precedence over all other levels.
@@ -66,7 +66,7 @@ impl EffectiveConfig {
 
     /// Leaves out the edits of `server.properties` that the running broker has not read.
     #[must_use]
-    pub(crate) fn without(mut self, edits: ConfigEdits) -> Self {
+    pub(crate) fn without_edits(mut self, edits: ConfigEdits) -> Self {
         match edits {
             ConfigEdits::Unchanged => {}
             ConfigEdits::Unknown => {
@@ -87,25 +87,25 @@ impl EffectiveConfig {
 
     /// Adds the settings that other brokers reported while this one is down.
     ///
-    /// Topic overrides and cluster-wide defaults are the same on every broker, and they replace those of the local metadata
-    /// log, which may be stale. The other broker's own settings say nothing about this one and are dropped.
+    /// Topic overrides and cluster-wide defaults are the same on every broker, and they replace those of the local
+    /// metadata log, which may be stale. The other broker's own settings say nothing about this one and are dropped.
     #[must_use]
     pub(crate) fn with_other_brokers(self, answers: &ReportedSettings) -> Self {
-        let local = SettingsTable::new(&self.levels(""), BTreeMap::new(), ReportedSettings::new()).of("");
+        let local = SettingsTable::new(&self.levels(""), BTreeMap::new(), ReportedSettings::new()).topic_settings("");
         let mut reported = ReportedSettings::new();
         for (topic, answers) in answers {
             // The topic is skipped if its retention cannot be derived. The other broker's own dynamic config hides the
             // cluster-wide default, and this host has no metadata log to look it up in.
-            let hides = |answer: &ReportedConfig| answer.source == ConfigSource::Broker;
-            let deciding = ["retention.ms", "retention.bytes", "cleanup.policy"];
-            if self.image.is_none() && deciding.iter().filter_map(|key| answers.get(*key)).any(hides) {
+            let hides_default = |answer: &ReportedConfig| answer.source == ConfigSource::Broker;
+            let retention_keys = ["retention.ms", "retention.bytes", "cleanup.policy"];
+            if self.image.is_none() && retention_keys.iter().filter_map(|key| answers.get(*key)).any(hides_default) {
                 continue;
             }
             let in_effect = answers.iter().filter_map(|(key, answer)| {
-                let value = value_here(answer, local.iter().find(|setting| setting.name == *key))?;
+                let value = value_on_this_broker(answer, local.iter().find(|setting| setting.name == *key))?;
                 // Without `server.properties`, a static or default value is a guess, so `--topic-config` wins.
                 let is_assumed = !self.has_server_properties && value.source >= ConfigSource::Static;
-                let in_file = self.named.get(topic).is_some_and(|named| named.contains_key(key));
+                let in_file = self.file_overrides.get(topic).is_some_and(|overrides| overrides.contains_key(key));
                 (!(is_assumed && in_file)).then(|| (key.clone(), value))
             });
             reported.insert(topic.clone(), in_effect.collect());
@@ -138,14 +138,14 @@ impl EffectiveConfig {
         let in_image = self.image.iter().flat_map(|image| image.topic_configs(topic));
         let live = self.reported.get(topic).into_iter().flatten();
         in_image
-            .chain(self.named.get(topic).into_iter().flat_map(pairs))
+            .chain(self.file_overrides.get(topic).into_iter().flat_map(pairs))
             .chain(live.map(|(key, setting)| (key.as_str(), setting.value.as_str())))
             .filter(|(key, _)| key.starts_with(prefix))
             .collect()
     }
 
     /// Returns the log settings of a topic. If a value is invalid, returns Kafka's defaults and the error.
-    pub(crate) fn of(&self, topic: &str) -> (LogConfig, Option<InvalidConfig>) {
+    pub(crate) fn for_topic(&self, topic: &str) -> (LogConfig, Option<InvalidConfig>) {
         match LogConfig::resolve(topic, &self.levels(topic)) {
             Ok(config) => (config, None),
             Err(error) => (LogConfig::default(), Some(error)),
@@ -153,18 +153,19 @@ impl EffectiveConfig {
     }
 
     /// Returns every known setting of every topic, with the levels that set it.
-    pub(crate) fn table(&self) -> SettingsTable {
+    pub(crate) fn settings_table(&self) -> SettingsTable {
         let mut overrides: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
         let image = self.image.as_deref();
         for (topic, _) in image.iter().flat_map(|image| image.topics()) {
-            let own = image.iter().flat_map(|image| image.topic_configs(topic));
-            let own: BTreeMap<String, String> = own.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-            if !own.is_empty() {
-                overrides.insert(topic.to_owned(), own);
+            let stored = image.iter().flat_map(|image| image.topic_configs(topic));
+            let stored: BTreeMap<String, String> =
+                stored.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+            if !stored.is_empty() {
+                overrides.insert(topic.to_owned(), stored);
             }
         }
-        for (topic, named) in &self.named {
-            overrides.entry(topic.clone()).or_default().extend(named.clone());
+        for (topic, from_file) in &self.file_overrides {
+            overrides.entry(topic.clone()).or_default().extend(from_file.clone());
         }
         let mut reported = self.reported.clone();
         if self.from_other_brokers {
@@ -175,12 +176,13 @@ impl EffectiveConfig {
         SettingsTable::new(&self.levels(""), overrides, reported).without_levels(|source| self.may_be_edited(source))
     }
 
+    /// Returns the levels that apply to `topic`. The empty name gives those of the broker alone.
     fn levels<'a>(&'a self, topic: &str) -> ConfigLevels<'a> {
         ConfigLevels {
             reported: self.reported.get(topic),
             image: self.image.as_deref(),
             broker_id: self.broker_id,
-            named: self.named.get(topic),
+            operator_overrides: self.file_overrides.get(topic),
             server_properties: &self.server_properties,
         }
     }
@@ -204,17 +206,18 @@ impl EffectiveConfig {
     fn cleaner_map_keys(&self) -> i64 {
         let text = |key: &str| {
             let image = self.image.as_deref();
-            let own = image.and_then(|image| image.broker_config(self.broker_id, key));
-            let of_all = image.and_then(|image| image.broker_config(None, key));
-            let fixed = self.server_properties.get(key).map(String::as_str);
-            own.or(of_all).or(fixed).map(str::trim)
+            let this_broker = image.and_then(|image| image.broker_config(self.broker_id, key));
+            let all_brokers = image.and_then(|image| image.broker_config(None, key));
+            let from_file = self.server_properties.get(key).map(String::as_str);
+            this_broker.or(all_brokers).or(from_file).map(str::trim)
         };
-        let whole = |key: &str, default: i64| text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
-        let load = text("log.cleaner.io.buffer.load.factor").and_then(|text| text.parse().ok());
+        let integer = |key: &str, default: i64| text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
+        let load_factor = text("log.cleaner.io.buffer.load.factor").and_then(|text| text.parse().ok());
+        // The fallbacks are Kafka's defaults.
         cleaner_map_keys(
-            whole("log.cleaner.dedupe.buffer.size", 128 << 20),
-            whole("log.cleaner.threads", 1),
-            load.unwrap_or(0.9),
+            integer("log.cleaner.dedupe.buffer.size", 128 << 20),
+            integer("log.cleaner.threads", 1),
+            load_factor.unwrap_or(0.9),
         )
     }
 
@@ -225,13 +228,13 @@ impl EffectiveConfig {
         let Some((image, id)) = self.image.as_deref().zip(self.broker_id) else {
             return false;
         };
-        image.partition(partition).is_some_and(|of_partition| {
+        image.partition(partition).is_some_and(|state| {
             let one_is_enough = || {
-                let min_isr = self.of(&partition.topic).0.min_insync_replicas;
+                let min_isr = self.for_topic(&partition.topic).0.min_insync_replicas;
                 let is_known = min_isr.source != ConfigSource::Default || self.has_server_properties;
                 is_known && !self.may_be_edited(min_isr.source) && min_isr.value <= 1
             };
-            of_partition.leader_candidates() == [id] && (of_partition.replicas.len() == 1 || one_is_enough())
+            state.leader_candidates() == [id] && (state.replicas.len() == 1 || one_is_enough())
         })
     }
 
@@ -241,18 +244,19 @@ impl EffectiveConfig {
         let finding = |text: String| Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
         for topic in topics {
             // The check of the `--topic-config` file reports its own mistakes, with line numbers.
-            let named = self.named.get(topic);
-            let is_named =
-                |error: &InvalidConfig| named.is_some_and(|named| named.get(error.key) == Some(&error.value));
-            if let Some(error) = self.of(topic).1.filter(|error| !is_named(error)) {
+            let from_file = self.file_overrides.get(topic);
+            let is_from_file =
+                |error: &InvalidConfig| from_file.is_some_and(|values| values.get(error.key) == Some(&error.value));
+            let (_, error) = self.for_topic(topic);
+            if let Some(error) = error.filter(|error| !is_from_file(error)) {
                 let text = format!("topic {topic}: {error}. Kafka's defaults were used instead.");
                 let next = "Set a valid value, or pass the topic's settings with --topic-config FILE.";
                 findings.push(finding(text).next(next));
             }
-            let mut valid = named.cloned().unwrap_or_default();
+            let mut valid = from_file.cloned().unwrap_or_default();
             valid.retain(|key, _| ConfigKey::why_not_a_topic_key(key).is_none());
-            let levels = ConfigLevels { named: Some(&valid), ..self.levels(topic) };
-            for text in misplaced_keys(topic, &levels, self.version) {
+            let levels = ConfigLevels { operator_overrides: Some(&valid), ..self.levels(topic) };
+            for text in misplaced_topic_keys(topic, &levels, self.version) {
                 findings.push(finding(format!("topic {topic}: {text}")));
             }
         }
@@ -270,10 +274,10 @@ fn pairs(map: &BTreeMap<String, String>) -> impl Iterator<Item = (&str, &str)> {
 ///
 /// Only a topic override or a cluster-wide default in the answer applies here too. The local copy of the cluster-wide
 /// default may be stale, so it counts only if the other broker's own dynamic config hides the current one.
-fn value_here(answer: &ReportedConfig, local: Option<&EffectiveSetting>) -> Option<ReportedConfig> {
+fn value_on_this_broker(answer: &ReportedConfig, local: Option<&EffectiveSetting>) -> Option<ReportedConfig> {
     let is_shared = matches!(answer.source, ConfigSource::Topic | ConfigSource::AllBrokers);
     let hides_cluster_default = answer.source == ConfigSource::Broker;
-    let levels = local.into_iter().flat_map(|local| std::iter::once(&local.in_force).chain(&local.behind));
+    let levels = local.into_iter().flat_map(|local| std::iter::once(&local.effective).chain(&local.overridden));
     let own = levels
         .filter(|level| level.source != ConfigSource::AllBrokers || hides_cluster_default)
         .map(|level| ReportedConfig { value: level.value.clone(), source: level.source });
@@ -286,16 +290,16 @@ mod tests {
     use ConfigSource::{AllBrokers, Broker, Default, Static, Topic};
 
     use super::*;
-    use crate::metadata::LeveledValue;
+    use crate::metadata::SourcedValue;
 
     /// Returns which value counts: "theirs" or "ours", with its level.
     fn winner(theirs: ConfigSource, ours: &[ConfigSource]) -> (String, ConfigSource) {
         let mut levels =
-            ours.iter().map(|source| LeveledValue { value: "ours".to_owned(), source: *source, key: String::new() });
+            ours.iter().map(|source| SourcedValue { value: "ours".to_owned(), source: *source, key: String::new() });
         let local =
-            EffectiveSetting { name: String::new(), in_force: levels.next().unwrap(), behind: levels.collect() };
+            EffectiveSetting { name: String::new(), effective: levels.next().unwrap(), overridden: levels.collect() };
         let answer = ReportedConfig { value: "theirs".to_owned(), source: theirs };
-        let value = value_here(&answer, Some(&local)).unwrap();
+        let value = value_on_this_broker(&answer, Some(&local)).unwrap();
         (value.value, value.source)
     }
 

@@ -15,7 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::EffectiveConfig;
-use crate::engine::topic_id;
+use crate::engine::read_topic_id;
 use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
 use crate::host::topics::{MetadataDamage, has_unknown_key, topics_on_disk};
 use crate::host::{Host, TopicSettings};
@@ -34,29 +34,29 @@ pub(crate) const CONFLUENT_TIER_ENABLE: &str = "confluent.tier.enable";
 
 /// How little is known of a topic's settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Unsure {
+pub(crate) enum RetentionDoubt {
     /// A retention limit is unknown. Deleting by it counts as data loss.
-    Presumed,
+    LimitUnknown,
     /// The topic may be compacted, or its settings are unusable. No segment of it is deleted.
-    Unknown,
+    PolicyUnknown,
 }
 
 /// The topics whose retention is unknown, and the findings that explain it.
 #[derive(Debug, Default)]
 pub(crate) struct RetentionAssessment {
-    pub(crate) unsure: BTreeMap<String, Unsure>,
+    pub(crate) uncertain_topics: BTreeMap<String, RetentionDoubt>,
     pub(crate) findings: Vec<Finding>,
 }
 
 /// Records in each partition which of its retention settings are known, and marks those that may use tiered storage, so
 /// that no cleanup deletes their segments. Returns the topics with unknown settings, and the warnings about them.
-pub(crate) fn assess(
+pub(crate) fn assess_retention(
     logs: &mut [RetainedLog],
     host: &Host,
     topics: &TopicSettings,
     config: &EffectiveConfig,
 ) -> RetentionAssessment {
-    let signs = TieringSigns::find(host, config);
+    let tiering_signs = TieringSigns::find(host, config);
     let mut by_topic: BTreeMap<String, Vec<&mut RetainedLog>> = BTreeMap::new();
     for log in logs {
         let topic = log.facts.topic_partition.topic.clone();
@@ -64,38 +64,40 @@ pub(crate) fn assess(
     }
     let mut assessment = RetentionAssessment::default();
     let mut missing = MissingInputs::default();
-    let mut suspected = Vec::new();
+    let mut maybe_tiered = Vec::new();
     for (topic, logs) in &mut by_topic {
         let sources = TopicSources::of(topic, topics, config);
         let Some(first) = logs.first() else { continue };
         let mut evidence = sources.evidence(first, logs.iter().any(|log| looks_compacted(&log.facts)));
-        let tiering = signs.of_topic(first, config, sources.rules_out_tiering());
+        let tiering = tiering_signs.tiering_of(first, config, sources.rules_out_tiering());
         evidence.may_have_remote_data = tiering != Tiering::None;
         for log in logs {
             log.limits.evidence = evidence;
             if has_other_topic_id(host, topics, &log.facts) {
                 log.limits.evidence.policy = PolicyEvidence::Unknown;
             }
+            // For `Tiering::Apache`, the limits have already taken `tiered` from the topic's settings.
             log.limits.tiered |= matches!(tiering, Tiering::Confluent | Tiering::Suspected);
         }
         if tiering == Tiering::Suspected {
-            suspected.push(topic.as_str());
+            maybe_tiered.push(topic.as_str());
         }
-        if !evidence.is_sufficient() {
-            let is_unknown = evidence.policy == PolicyEvidence::Unknown;
-            let unsure = if is_unknown { Unsure::Unknown } else { Unsure::Presumed };
-            assessment.unsure.insert(topic.clone(), unsure);
+        if !evidence.are_limits_known() {
+            let is_policy_unknown = evidence.policy == PolicyEvidence::Unknown;
+            let unsure = if is_policy_unknown { RetentionDoubt::PolicyUnknown } else { RetentionDoubt::LimitUnknown };
+            assessment.uncertain_topics.insert(topic.clone(), unsure);
             missing.server_properties |= !config.has_server_properties();
+            // If `server.properties` was read, asking for it would not help, so the advice asks for the overrides.
             missing.overrides |= !sources.overrides_known() || config.has_server_properties();
-            missing.policy |= is_unknown;
+            missing.policy |= is_policy_unknown;
         }
     }
     // A deleted topic has no settings, and retention no longer applies to it.
-    let log = topics.inspected.iter().flat_map(|inspected| &inspected.result);
-    let deleted: BTreeSet<_> = log.flat_map(|log| log.replayed.deleted_topics.values()).collect();
+    let metadata_log = topics.log_inspection.iter().flat_map(|inspected| &inspected.result);
+    let deleted: BTreeSet<_> = metadata_log.flat_map(|log| log.replayed.deleted_topics.values()).collect();
     let exists =
         |name: &&String| !deleted.contains(name) || topics.image.iter().any(|image| image.topic(name).is_some());
-    let unsure: Vec<_> = assessment.unsure.keys().filter(exists).map(String::as_str).collect();
+    let unsure: Vec<_> = assessment.uncertain_topics.keys().filter(exists).map(String::as_str).collect();
     if !unsure.is_empty() {
         let names = topic_list(unsure.iter().copied());
         let text =
@@ -106,11 +108,11 @@ pub(crate) fn assess(
              HOST:PORT, and --command-config FILE if it needs a login."
                 .to_owned()
         } else {
-            missing.remedy()
+            missing.advice()
         };
         assessment.findings.push(finding.next(next));
     }
-    assessment.findings.extend(signs.finding(&suspected));
+    assessment.findings.extend(tiering_signs.finding(&maybe_tiered));
     assessment
 }
 
@@ -124,7 +126,7 @@ pub(crate) fn has_other_topic_id(host: &Host, topics: &TopicSettings, log: &LogF
     let Some(assigned) = topic.and_then(TopicImage::assigned_id) else {
         return false;
     };
-    topic_id(host.disk(), &log.log_dir.join(&log.dir_name)).is_some_and(|id| id != assigned)
+    read_topic_id(host.disk(), &log.log_dir.join(&log.dir_name)).is_some_and(|id| id != assigned)
 }
 
 /// The inputs that would make the unknown settings known.
@@ -137,7 +139,7 @@ struct MissingInputs {
 }
 
 impl MissingInputs {
-    fn remedy(&self) -> String {
+    fn advice(&self) -> String {
         let steps = [
             (self.server_properties, "Pass this broker's server.properties with --config FILE."),
             (
@@ -152,14 +154,13 @@ impl MissingInputs {
     }
 }
 
-/// The sources that have settings of one topic: a running broker, the metadata log with its `damage`, and the topic's
-/// `entry` in *the file*, which here is that of `--topic-config`.
+/// The sources that have settings of one topic: a running broker, the metadata log, and the `--topic-config` file.
 struct TopicSources<'a> {
     topic: &'a str,
     config: &'a EffectiveConfig,
-    damage: Option<MetadataDamage>,
+    metadata_damage: Option<MetadataDamage>,
     in_metadata: bool,
-    entry: Option<&'a TopicEntry>,
+    file_entry: Option<&'a TopicEntry>,
 }
 
 impl<'a> TopicSources<'a> {
@@ -168,71 +169,74 @@ impl<'a> TopicSources<'a> {
         Self {
             topic,
             config,
-            damage: topics.damage,
+            metadata_damage: topics.damage,
             in_metadata: image.is_some_and(|image| image.topic(topic).is_some()),
-            entry: topics.file.as_ref().and_then(|file| file.topics.get(topic)),
+            file_entry: topics.file.as_ref().and_then(|file| file.topics.get(topic)),
         }
     }
 
     /// Checks whether a running broker, this one or another, has reported the topic's settings.
-    fn is_live(&self) -> bool {
+    fn is_reported(&self) -> bool {
         self.config.reported.contains_key(self.topic)
     }
 
-    fn by_this_broker(&self) -> bool {
-        self.is_live() && !self.config.from_other_brokers
+    fn is_reported_by_this_broker(&self) -> bool {
+        self.is_reported() && !self.config.from_other_brokers
     }
 
     fn in_intact_metadata(&self) -> bool {
-        self.in_metadata && self.damage.is_none()
+        self.in_metadata && self.metadata_damage.is_none()
     }
 
     /// Checks whether krescue read the overrides from Kafka itself.
     fn is_first_hand(&self) -> bool {
-        self.is_live() || self.in_intact_metadata()
+        self.is_reported() || self.in_intact_metadata()
     }
 
     fn listed_by_kafka_tool(&self) -> bool {
-        self.entry.is_some_and(|entry| entry.from_kafka_tool)
+        self.file_entry.is_some_and(|entry| entry.is_from_kafka_tool)
     }
 
     /// Checks whether all overrides are known. A topic that the file does not list may have any.
     fn overrides_known(&self) -> bool {
-        self.is_first_hand() || self.entry.is_some_and(|entry| !has_unknown_key(entry))
+        self.is_first_hand() || self.file_entry.is_some_and(|entry| !has_unknown_key(entry))
     }
 
     fn in_file(&self, key: &str) -> bool {
-        self.entry.is_some_and(|entry| entry.values.contains_key(key))
+        self.file_entry.is_some_and(|entry| entry.values.contains_key(key))
     }
 
     /// Checks whether the settings are complete enough to show that a topic is not tiered. A handwritten line is not.
     fn rules_out_tiering(&self) -> bool {
         let is_complete = self.is_first_hand() || self.listed_by_kafka_tool();
-        self.by_this_broker() || (is_complete && self.config.has_server_properties())
+        self.is_reported_by_this_broker() || (is_complete && self.config.has_server_properties())
     }
 
     /// Checks whether the value of `setting` is known, by the table in the module comment.
     fn is_known<T>(&self, setting: &LogConfigValue<T>) -> bool {
+        if self.is_reported_by_this_broker() {
+            return true;
+        }
         match setting.source {
-            _ if self.by_this_broker() => true,
             ConfigSource::WhatIf => true,
             // The metadata log alone is not enough if the file has `kafka-configs.sh` output without this override,
             // because the override may have been removed since.
             ConfigSource::Topic => {
-                self.is_live()
+                self.is_reported()
                     || self.in_file(setting.key)
                     || (self.in_intact_metadata() && !self.listed_by_kafka_tool())
             }
-            ConfigSource::AllBrokers if self.is_live() => true,
-            ConfigSource::Broker | ConfigSource::AllBrokers => self.overrides_known() && self.damage.is_none(),
+            ConfigSource::AllBrokers if self.is_reported() => true,
+            ConfigSource::Broker | ConfigSource::AllBrokers => self.overrides_known() && self.metadata_damage.is_none(),
             ConfigSource::Static | ConfigSource::Default => {
                 self.overrides_known() && self.config.has_server_properties()
             }
         }
     }
 
+    /// Checks whether the value depends on a `server.properties` that has changed since the broker started.
     fn may_be_edited<T>(&self, setting: &LogConfigValue<T>) -> bool {
-        !self.by_this_broker() && self.config.may_be_edited(setting.source)
+        !self.is_reported_by_this_broker() && self.config.may_be_edited(setting.source)
     }
 
     /// Returns which of the settings that decide the retention of `log` are known.
@@ -245,7 +249,7 @@ impl<'a> TopicSources<'a> {
             policy: self.policy(log, looks_compacted),
             compaction_lag_known: self.is_known(&log.config.min_compaction_lag_ms),
             cleaner_died: log.limits.evidence.cleaner_died,
-            from_other_brokers: self.is_live() && self.config.from_other_brokers,
+            from_other_brokers: self.is_reported() && self.config.from_other_brokers,
             ..RetentionEvidence::COMPLETE
         }
     }
@@ -254,10 +258,10 @@ impl<'a> TopicSources<'a> {
     /// with the metadata log, or if the topic looks compacted and no source confirms its policy. If the policy is only
     /// assumed and nothing hints at compaction, the result is `NeverCompacted`.
     fn policy(&self, log: &RetainedLog, looks_compacted: bool) -> PolicyEvidence {
-        let has_invalid_value = self.config.of(self.topic).1.is_some();
-        let may_have_typo = self.entry.is_some() && !self.overrides_known();
+        let has_invalid_value = self.config.for_topic(self.topic).1.is_some();
+        let may_have_typo = self.file_entry.is_some() && !self.overrides_known();
         let lost_with_metadata =
-            self.damage == Some(MetadataDamage::PartLost) && !self.in_metadata && !self.overrides_known();
+            self.metadata_damage == Some(MetadataDamage::PartLost) && !self.in_metadata && !self.overrides_known();
         let contradicted = looks_compacted && !self.is_first_hand() && !self.in_file("cleanup.policy");
         if has_invalid_value || may_have_typo || lost_with_metadata || contradicted {
             PolicyEvidence::Unknown
@@ -298,26 +302,26 @@ struct TieringSigns {
 impl TieringSigns {
     fn find(host: &Host, config: &EffectiveConfig) -> Self {
         let on_disk = topics_on_disk(&host.log_dirs);
-        let topic = |name: &str| on_disk.contains(name).then(|| format!("a log dir holds {name}"));
+        let topic_sign = |name: &str| on_disk.contains(name).then(|| format!("a log dir holds {name}"));
         let mut caches = host.log_dirs.iter().map(|dir| dir.join(INDEX_CACHE));
         let cache = caches.find(|path| path.symlink_metadata().is_ok());
         let enabled = config.broker_rules().remote_storage;
         let apache = enabled
             .then(|| "remote.log.storage.system.enable is true".to_owned())
             .or_else(|| cache.map(|path| format!("{} exists", path.display())))
-            .or_else(|| topic(REMOTE_METADATA_TOPIC));
+            .or_else(|| topic_sign(REMOTE_METADATA_TOPIC));
         let settings = config.broker_settings_with_prefix(CONFLUENT_PREFIX);
-        let is_off = settings.get(CONFLUENT_FEATURE).is_some_and(|value| is_false(value));
-        let set = settings.iter().find(|(_, value)| !is_off && !is_false(value));
-        let confluent = set
+        let is_feature_off = settings.get(CONFLUENT_FEATURE).is_some_and(|value| is_false(value));
+        let enabling_setting = settings.iter().find(|(_, value)| !is_feature_off && !is_false(value));
+        let confluent = enabling_setting
             .map(|(key, _)| format!("the broker sets {}", key.escape_debug()))
-            .or_else(|| topic(CONFLUENT_STATE_TOPIC));
+            .or_else(|| topic_sign(CONFLUENT_STATE_TOPIC));
         Self { apache, confluent }
     }
 
-    /// Decides whether the topic of `log` is tiered. `settings_complete` is true if all its overrides and the broker's own
-    /// settings were read.
-    fn of_topic(&self, log: &RetainedLog, config: &EffectiveConfig, settings_complete: bool) -> Tiering {
+    /// Decides whether the topic of `log` is tiered. `settings_complete` is true if all its overrides and the broker's
+    /// own settings were read.
+    fn tiering_of(&self, log: &RetainedLog, config: &EffectiveConfig, settings_complete: bool) -> Tiering {
         let topic = &log.facts.topic_partition.topic;
         let confluent = config.topic_settings_with_prefix(topic, CONFLUENT_PREFIX);
         let enable = log.config.remote_storage_enable;

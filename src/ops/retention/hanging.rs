@@ -28,23 +28,23 @@ pub(super) fn report_hanging(
     context: &Context,
     config: &EffectiveConfig,
     live: Option<&ReportedLogs>,
-    host: &mut HostRetention,
+    retention: &mut HostRetention,
     last_write: Option<Timestamp>,
 ) {
     let settings = config.broker_settings_with_prefix(MAX_TIMEOUT_KEY);
     let max_timeout = settings.get(MAX_TIMEOUT_KEY).and_then(|ms| ms.trim().parse().ok());
     let max_timeout: i64 = max_timeout.unwrap_or(OpenTransaction::DEFAULT_MAX_TIMEOUT_MS);
     // A transaction that a shutdown interrupted is not hanging. Its marker arrives once the broker is back.
-    let observed = match last_write {
-        Some(at) if !host.is_served => at.min(host.now),
-        _ => host.now,
+    let observed_until = match last_write {
+        Some(at) if !retention.is_served => at.min(retention.now),
+        _ => retention.now,
     };
     let bootstrap = context.bootstrap.as_deref().map(shell::quote);
     let options = kafka_options(context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
-    for log in &mut host.logs {
+    for log in &mut retention.logs {
         let facts = &mut log.facts;
         let is_overdue =
-            |transaction: &OpenTransaction| observed.0.saturating_sub(transaction.timestamp.0) > max_timeout;
+            |transaction: &OpenTransaction| observed_until.0.saturating_sub(transaction.timestamp.0) > max_timeout;
         let is_alive = live.is_some_and(|live| live.transactions.alive.contains(&facts.topic_partition));
         if facts.role != LogRole::Current || is_alive {
             continue;
@@ -52,7 +52,7 @@ pub(super) fn report_hanging(
         let Some(open) = facts.open_transaction.filter(is_overdue) else { continue };
         let partition = &facts.topic_partition;
         let start = open.first_offset;
-        let text = hanging_text(&open, log.limits.policy.compacts(), host.now);
+        let text = hanging_text(&open, log.limits.policy.compacts(), retention.now);
         let next = format!(
             "While the partition has a leader, check it with its coordinator and plan the abort with `{}`. \
              That needs Kafka 3.0 or later. Kafka's own tool does not check: `{}`",
@@ -64,7 +64,6 @@ pub(super) fn report_hanging(
     }
 }
 
-/// What a running broker reports about the transactions in its replicas.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ReportedTransactions {
     /// The oldest open transaction of each replica that answered.
@@ -74,28 +73,28 @@ pub(crate) struct ReportedTransactions {
 }
 
 impl ReportedTransactions {
-    /// Asks broker `id` for the oldest open transaction in each of its `partitions`. One that looks idle counts as
+    /// Asks a broker for the oldest open transaction in each of its `partitions`. One that looks idle counts as
     /// alive if its coordinator reports it as active, or if a second request no longer returns it.
     pub(crate) async fn ask(
         client: &Client,
         metadata: &ClusterMetadata,
-        id: i32,
+        broker_id: i32,
         partitions: &[TopicPartition],
     ) -> Self {
-        let oldest = ask_oldest(client, id, partitions).await;
+        let oldest = ask_oldest(client, broker_id, partitions).await;
         let now = clock::now();
         let idle = oldest.iter().filter_map(|(partition, open)| {
             let open = open.filter(|open| now.0.saturating_sub(open.timestamp.0) > IDLE_MS)?;
             Some((partition.clone(), open.first_offset))
         });
         let idle: BTreeMap<TopicPartition, Offset> = idle.collect();
-        let names: Vec<TopicPartition> = idle.keys().cloned().collect();
-        let rows = transactions_of(client, metadata, &names).await.rows;
+        let idle_partitions: Vec<TopicPartition> = idle.keys().cloned().collect();
+        let rows = transactions_of(client, metadata, &idle_partitions).await.rows;
         let active = rows
             .into_iter()
             .filter(|row| row.state == TransactionState::Active && idle.get(&row.partition) == Some(&row.start_offset));
         let mut alive: BTreeSet<_> = active.map(|row| row.partition).collect();
-        for (partition, open) in ask_oldest(client, id, &names).await {
+        for (partition, open) in ask_oldest(client, broker_id, &idle_partitions).await {
             if open.map(|open| open.first_offset) != idle.get(&partition).copied() {
                 alive.insert(partition);
             }
@@ -104,14 +103,14 @@ impl ReportedTransactions {
     }
 }
 
-/// Asks broker `id` for the oldest open transaction of each of its `partitions`. One without an answer is left out.
+/// Asks a broker for the oldest open transaction of each of its `partitions`. One without an answer is left out.
 async fn ask_oldest(
     client: &Client,
-    id: i32,
+    broker_id: i32,
     partitions: &[TopicPartition],
 ) -> BTreeMap<TopicPartition, Option<OpenTransaction>> {
-    let answers = client.open_transactions(id, partitions).await;
-    let known = answers.unwrap_or_default().into_iter().filter_map(|(partition, answer)| {
+    let answers = client.open_transactions(broker_id, partitions).await;
+    let answered = answers.unwrap_or_default().into_iter().filter_map(|(partition, answer)| {
         let oldest = answer.ok()?.into_iter().min_by_key(|transaction| transaction.start_offset);
         let oldest = oldest.map(|transaction| OpenTransaction {
             producer_id: transaction.producer_id,
@@ -120,5 +119,5 @@ async fn ask_oldest(
         });
         Some((partition, oldest))
     });
-    known.collect()
+    answered.collect()
 }

@@ -9,5 +9,5 @@ pub(crate) mod segment_size;
 
 pub(crate) use crate::host::topics::ReportedSettings;
 pub(crate) use effective::EffectiveConfig;
-pub(crate) use evidence::Unsure;
+pub(crate) use evidence::RetentionDoubt;
 pub(crate) use host_logs::HostLogs;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use crate::disk::{VolumeSpace, pool_of};
+use crate::disk::{VolumeSpace, pool_id_of};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::RetainedLog;
 use crate::plan::retention::host::{OversizedSegments, oversized_segments};
@@ -16,12 +16,12 @@ use crate::terms::{Order, shell};
 /// Returns a finding for each topic with oversized segments in `log_dirs`, with the `segment.bytes` that fits its
 /// tightest volume.
 pub(crate) fn segment_size_findings<'a>(logs: &'a [RetainedLog], log_dirs: &[PathBuf]) -> BTreeMap<&'a str, Finding> {
-    let mut volumes: BTreeMap<Option<u64>, Vec<&PathBuf>> = BTreeMap::new();
+    let mut dirs_by_volume: BTreeMap<Option<u64>, Vec<&PathBuf>> = BTreeMap::new();
     for dir in log_dirs {
-        volumes.entry(pool_of(dir)).or_default().push(dir);
+        dirs_by_volume.entry(pool_id_of(dir)).or_default().push(dir);
     }
     let mut found = Vec::new();
-    for dirs in volumes.values() {
+    for dirs in dirs_by_volume.values() {
         if let Some(space) = dirs.first().and_then(|dir| VolumeSpace::of(dir).ok()).filter(|space| space.total > 0) {
             found.extend(oversized_segments(logs.iter().filter(|log| dirs.contains(&&log.facts.log_dir)), space.total));
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use crate::disk::{LockState, lock_state};
 use crate::host::Host;
-use crate::host::launch::{BrokerService, ContainerStorage, Removal, RemovedDir};
+use crate::host::launch::{BrokerService, ContainerRemoval, ContainerStorage, RemovedDir};
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::ContainerEngine;
 use crate::ops::OpError;
@@ -21,12 +21,12 @@ use crate::terms::shell;
 
 /// The seconds after which the engine kills a broker that is shutting down. Its default of 10 is too short for Kafka.
 pub(super) const STOP_SECONDS: &str = "600";
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Podman misses a stop that comes between two runs of a container, so the stop is tried this often.
 const MAX_ATTEMPTS: usize = 10;
 
 /// Runs a program with its arguments, and returns what it has printed.
-pub(super) type Call = fn(&[String]) -> Result<String, OpError>;
+pub(super) type RunProgram = fn(&[String]) -> Result<String, OpError>;
 
 /// Returns a shell line that stops the container at once if Kafka is not running in it, and else cleanly. The line
 /// checks that itself, because it may be pasted several turns of a crash loop later.
@@ -40,35 +40,36 @@ pub(super) fn stop_line(engine: ContainerEngine, name: &str) -> String {
     )
 }
 
-/// Runs `words`, which stop the broker's container or its unit, until the container stays down.
+/// Runs `command`, which stops the broker's container or its unit, until the container stays down.
 ///
 /// While the command runs, the container is killed if it has no Kafka. A Kafka that appears meanwhile has missed the
 /// stop's signal, and gets its own SIGTERM.
-pub(super) fn stop(host: &Host, words: &[String], call: Call) -> Result<String, OpError> {
+pub(super) fn stop(host: &Host, command: &[String], run_program: RunProgram) -> Result<String, OpError> {
     let Some((engine, name)) = host.launch.engine_container() else {
-        return call(words);
+        return run_program(command);
     };
-    let mut watch = EntryScriptWatch { host, engine, name, call, spared: None, has_killed: false };
+    let mut watch = EntryScriptWatch { host, engine, name, run_program, spared_pid: None, has_killed: false };
     for _ in 0..MAX_ATTEMPTS {
-        // The check comes first, so that a Kafka which it finds gets the signal of the stop.
-        watch.check();
+        // This check comes first, so that a Kafka which it finds gets the signal of the stop.
+        watch.kill_unless_kafka_runs();
         let result = std::thread::scope(|scope| {
-            let stop = scope.spawn(|| call(words));
+            let stop = scope.spawn(|| run_program(command));
             while !stop.is_finished() {
-                std::thread::sleep(POLL);
-                if !stop.is_finished() && watch.check() {
+                std::thread::sleep(POLL_INTERVAL);
+                if !stop.is_finished() && watch.kill_unless_kafka_runs() {
                     let _ = watch.signal("TERM");
                 }
             }
             stop.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         });
-        let is_of_unit = !matches!(host.launch.service, Some(BrokerService::Container(..)));
+        let is_run_by_unit = !matches!(host.launch.service, Some(BrokerService::Container(..)));
+        // `is_start_pending` is `None` if the container no longer exists.
         match (result, host.launch.is_start_pending()) {
             // The engine is about to start the container again, so the stop is repeated.
-            (Ok(_), Some(true)) if !is_of_unit => {}
+            (Ok(_), Some(true)) if !is_run_by_unit => {}
             (Ok(_), _) if watch.has_killed => return Ok(watch.summary()),
             // The kill has removed a container that was started with `--rm`.
-            (Err(_), None) if watch.has_killed && !is_of_unit => return Ok(watch.summary()),
+            (Err(_), None) if watch.has_killed && !is_run_by_unit => return Ok(watch.summary()),
             (result, _) => return result,
         }
     }
@@ -76,30 +77,31 @@ pub(super) fn stop(host: &Host, words: &[String], call: Call) -> Result<String, 
         .hint("Find what starts it, such as a systemd unit, and stop that."))
 }
 
+/// Keeps the container's entry script from starting Kafka again during a stop.
 struct EntryScriptWatch<'a> {
     host: &'a Host,
     engine: ContainerEngine,
     name: &'a str,
-    call: Call,
+    run_program: RunProgram,
     /// The container's first process, once Kafka was seen in it. The container is not killed while that process exists,
     /// because its script may have work to do after Kafka has ended.
-    spared: Option<u32>,
+    spared_pid: Option<u32>,
     has_killed: bool,
 }
 
 impl EntryScriptWatch<'_> {
     /// Kills the container if it runs without Kafka. Returns whether it has found a Kafka that it had not seen before.
-    fn check(&mut self) -> bool {
-        if self.spared.is_some_and(|pid| Path::new("/proc").join(pid.to_string()).exists()) {
+    fn kill_unless_kafka_runs(&mut self) -> bool {
+        if self.spared_pid.is_some_and(|pid| Path::new("/proc").join(pid.to_string()).exists()) {
             return false;
         }
         let Some(process) = self.host.launch.container_process() else {
             return false;
         };
         // The locks also show a Kafka with an unknown command line.
-        let are_locks_free = self.host.guarded.iter().all(|dir| matches!(lock_state(dir), Ok(LockState::Free)));
+        let are_locks_free = self.host.guarded_dirs.iter().all(|dir| matches!(lock_state(dir), Ok(LockState::Free)));
         if process.may_have_kafka || !are_locks_free {
-            self.spared = Some(process.pid);
+            self.spared_pid = Some(process.pid);
             return true;
         }
         // This fails if the container has ended meanwhile.
@@ -108,7 +110,7 @@ impl EntryScriptWatch<'_> {
     }
 
     fn signal(&self, signal: &str) -> Result<String, OpError> {
-        (self.call)(&[self.engine.program(), "kill", "--signal", signal, self.name].map(str::to_owned))
+        (self.run_program)(&[self.engine.program(), "kill", "--signal", signal, self.name].map(str::to_owned))
     }
 
     fn summary(&self) -> String {
@@ -118,8 +120,8 @@ impl EntryScriptWatch<'_> {
 
 /// Returns why `action` must not run: it would cost the broker a log dir. A deleted one is named first.
 pub(super) fn removal_obstacle(host: &Host, action: ServiceAction) -> Option<Problem> {
-    let removal = host.launch.removal(&host.candidate)?;
-    let dirs = removal.dirs.iter().filter(|dir| match action {
+    let removal = host.launch.container_removal(&host.candidate)?;
+    let dirs = removal.lost_dirs.iter().filter(|dir| match action {
         ServiceAction::Stop => dir.is_deleted,
         // A start of the same container removes nothing.
         ServiceAction::Start => removal.unit.is_some(),
@@ -129,12 +131,12 @@ pub(super) fn removal_obstacle(host: &Host, action: ServiceAction) -> Option<Pro
 
 /// Returns everything that a stop removes, and the other containers that it stops.
 pub(crate) fn removal_problems(host: &Host) -> Vec<Problem> {
-    let Some(removal) = host.launch.removal(&host.candidate) else {
+    let Some(removal) = host.launch.container_removal(&host.candidate) else {
         return Vec::new();
     };
     let name = shell::quote(&removal.container);
-    let mut problems: Vec<Problem> = removal.dirs.iter().map(|dir| dir_problem(&removal, dir)).collect();
-    if problems.is_empty() && removal.is_automatic && removal.unit.is_none() {
+    let mut problems: Vec<Problem> = removal.lost_dirs.iter().map(|dir| dir_problem(&removal, dir)).collect();
+    if problems.is_empty() && removal.has_auto_remove && removal.unit.is_none() {
         let text = format!(
             "A stop removes the container {name}, because it was started with --rm. Its log dirs stay, but krescue cannot \
              start it again."
@@ -142,8 +144,10 @@ pub(crate) fn removal_problems(host: &Host) -> Vec<Problem> {
         let next = format!("Keep its settings for a new container: {} inspect {name}", removal.engine.program());
         problems.push(stop_problem(FindingCode::Volume, Severity::Warning, text).next(next));
     }
-    if let (Some(unit), false) = (&removal.unit, removal.neighbors.is_empty()) {
-        let text = format!("A stop of {unit} also stops the containers {}.", removal.neighbors.join(", "));
+    if let Some(unit) = &removal.unit
+        && !removal.also_stopped.is_empty()
+    {
+        let text = format!("A stop of {unit} also stops the containers {}.", removal.also_stopped.join(", "));
         let next = "If one of them is a broker, check its partitions too.";
         problems.push(stop_problem(FindingCode::Volume, Severity::Warning, text).next(next));
     }
@@ -151,17 +155,17 @@ pub(crate) fn removal_problems(host: &Host) -> Vec<Problem> {
 }
 
 /// Describes a log dir that is deleted or left unmounted when its container is removed, and the command that saves it.
-fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
+fn dir_problem(removal: &ContainerRemoval, dir: &RemovedDir) -> Problem {
     let name = shell::quote(&removal.container);
-    let inside = dir.inside.display();
+    let inside = dir.in_container.display();
     let program = removal.engine.program();
     let remover = match &removal.unit {
-        Some(unit) if !removal.is_automatic => format!("{unit} removes the container {name}"),
+        Some(unit) if !removal.has_auto_remove => format!("{unit} removes the container {name}"),
         _ => format!("{} removes the container {name}, which was started with --rm", removal.engine.name()),
     };
-    let copy = || {
+    let copy_advice = || {
         let from = shell::quote_path(&dir.on_host);
-        let to = shell::quote_path(&dir.inside);
+        let to = shell::quote_path(&dir.in_container);
         let pause = if removal.is_running { format!("{program} pause {name}; ") } else { String::new() };
         format!(
             "Copy it to a lasting directory, and mount the copy in a new container with -v DIR:{to}. This copies it: \
@@ -175,20 +179,18 @@ fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
             if dir.is_deleted {
                 let keeper = format!("{}-data", removal.container);
                 let keep = [program, "create", "--name", &keeper, "--volumes-from", &removal.container, &removal.image];
-                let next = format!("Keep the volume by giving it to a second container: {}", shell::join(keep));
-                (
-                    format!("It is in {kind}, which is deleted when {remover}."),
-                    if removal.prunes { copy() } else { next },
-                )
+                let keep_advice = format!("Keep the volume by giving it to a second container: {}", shell::join(keep));
+                let next = if removal.prunes_containers { copy_advice() } else { keep_advice };
+                (format!("It is in {kind}, which is deleted when {remover}."), next)
             } else {
                 let cause =
                     format!("It is in {kind}. The volume stays when {remover}, but a new container gets an empty one.");
                 (cause, format!("Mount the volume in the next container: -v {mount}"))
             }
         }
-        ContainerStorage::Memory => (format!("It is on a tmpfs of the container {name}."), copy()),
+        ContainerStorage::Memory => (format!("It is on a tmpfs of the container {name}."), copy_advice()),
         ContainerStorage::Layer | ContainerStorage::HostDir => {
-            (format!("It is in no volume, and is deleted when {remover}."), copy())
+            (format!("It is in no volume, and is deleted when {remover}."), copy_advice())
         }
     };
     let (severity, effect) = match (dir.is_deleted, removal.is_running) {

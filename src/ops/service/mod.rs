@@ -9,13 +9,9 @@ pub(crate) mod unattended;
 
 use crate::host::Host;
 use crate::host::launch::BrokerService;
-use crate::observe::UnitCommands;
+use crate::observe::UnitHoldCommands;
 use crate::present::service::{ServiceAction, ServiceCommand};
 use crate::terms::CommandLine;
-
-fn save_first() -> String {
-    format!("a stop deletes its data, so save that as {} shows", CommandLine::preflight().stop())
-}
 
 /// Returns the command for `action`. Returns `None` if the service is unknown, or if the command would lose a log dir,
 /// as a stop does with the data inside a `--rm` container. A stop also ends the manager's automatic restarts.
@@ -26,25 +22,25 @@ pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceComma
     if container::removal_obstacle(host, action).is_some() {
         return None;
     }
-    let call = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
+    let single = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
     Some(ServiceCommand(match (host.launch.service.as_ref()?, action) {
-        (Systemd(unit), Start) => UnitCommands::start(unit),
-        (Systemd(unit), Stop) => call(&["systemctl", "stop", unit]),
-        (Supervisord(program), Start) => call(&["supervisorctl", "start", &program.name]),
-        (Supervisord(program), Stop) => call(&["supervisorctl", "stop", &program.name]),
+        (Systemd(unit), Start) => UnitHoldCommands::release_and_start(unit),
+        (Systemd(unit), Stop) => single(&["systemctl", "stop", unit]),
+        (Supervisord(program), Start) => single(&["supervisorctl", "start", &program.name]),
+        (Supervisord(program), Stop) => single(&["supervisorctl", "stop", &program.name]),
         (Pod(pod), Start) => vec![pod.plugin_command("--release")],
         (Pod(pod), Stop) => vec![pod.plugin_command("--hold")],
-        (Container(engine, name), Start) => call(&[engine.program(), "start", name]),
-        (Container(engine, name), Stop) => call(&[engine.program(), "stop", "-t", container::STOP_SECONDS, name]),
+        (Container(engine, name), Start) => single(&[engine.program(), "start", name]),
+        (Container(engine, name), Stop) => single(&[engine.program(), "stop", "-t", container::STOP_SECONDS, name]),
     }))
 }
 
-/// Returns [`command`] as a line for a shell.
+/// Returns [`command`] as a line for a shell. A container that may be in a crash loop gets a faster stop.
 pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String> {
     let command = command(host, action)?;
     Some(match &host.launch.service {
         Some(BrokerService::Container(engine, name))
-            if action == ServiceAction::Stop && host.launch.may_be_looping(host.context().now) =>
+            if action == ServiceAction::Stop && host.launch.may_be_in_crash_loop(host.context().now) =>
         {
             container::stop_line(*engine, name)
         }
@@ -54,8 +50,10 @@ pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String>
 
 /// Returns the shell line that stops the broker, or the advice to save the data first if a stop would delete it.
 pub(crate) fn stop_line(host: &Host) -> Option<String> {
-    let advice = container::removal_obstacle(host, ServiceAction::Stop).map(|_| save_first());
-    advice.or_else(|| command_line(host, ServiceAction::Stop))
+    if container::removal_obstacle(host, ServiceAction::Stop).is_some() {
+        return Some(format!("a stop deletes its data, so save that as {} shows", CommandLine::preflight().stop()));
+    }
+    command_line(host, ServiceAction::Stop)
 }
 
 /// Works like `stop_line`, but also keeps systemd from starting the broker again during a repair.
@@ -63,7 +61,7 @@ pub(crate) fn hold_line(host: &Host) -> Option<String> {
     let is_harmless = container::removal_obstacle(host, ServiceAction::Stop).is_none();
     match (&host.launch.service, &host.candidate.unit) {
         (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) if is_harmless => {
-            Some(UnitCommands::of(unit).hold)
+            Some(UnitHoldCommands::for_unit(unit).stop_and_hold)
         }
         _ => stop_line(host),
     }

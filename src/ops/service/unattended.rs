@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::disk::Volume;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{broker_state_of, chosen_node, find_candidates, only_candidate};
-use crate::observe::UnitCommands;
+use crate::observe::UnitHoldCommands;
 use crate::ops::{Context, OpError};
 use crate::settings::{SettingSource, Sourced};
 
@@ -22,13 +22,13 @@ const BOOT_SECONDS: f64 = 300.0;
 /// have no partitions, and no operator is there to choose.
 pub(crate) fn without_controllers(context: &Context) -> Context {
     let mut context = context.clone();
-    if context.settings.config.is_none() && context.settings.log_dirs.is_none() {
+    if context.settings.config_file.is_none() && context.settings.log_dirs.is_none() {
         let nodes = find_candidates(&context).map_or_default(|found| found.candidates);
         let (controllers, brokers): (Vec<_>, Vec<_>) =
             nodes.into_iter().partition(|node| is_dedicated_controller(&node.broker));
         if let ([_, ..], [broker]) = (controllers.as_slice(), brokers.as_slice()) {
-            let named = |path| Sourced::new(path, SettingSource::Flag { name: "--config" });
-            context.settings.config = broker.broker.path.clone().map(named);
+            let as_flag = |path| Sourced::new(path, SettingSource::Flag { name: "--config" });
+            context.settings.config_file = broker.broker.path.clone().map(as_flag);
         }
     }
     context
@@ -40,13 +40,13 @@ pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
     let node = only_candidate(find_candidates(context)?)?;
     let log_dirs = &node.broker.log_dirs.value;
     // If the search has found only a controller, it may have missed the broker. So a running controller counts only if
-    // it was chosen explicitly.
-    let is_meant =
-        !is_dedicated_controller(&node.broker) || context.settings.config.is_some() || chosen_node().is_some();
-    if is_meant && broker_state_of(&node, log_dirs).is_running() {
+    // it was chosen explicitly, with `--config` or `--node`.
+    let is_intended_node =
+        !is_dedicated_controller(&node.broker) || context.settings.config_file.is_some() || chosen_node().is_some();
+    if is_intended_node && broker_state_of(&node, log_dirs).is_running() {
         return Ok(false);
     }
-    if let Some(unit) = node.unit.as_ref().filter(|unit| UnitCommands::has_drop_in(unit)) {
+    if let Some(unit) = node.unit.as_ref().filter(|unit| UnitHoldCommands::is_held_by_drop_in(unit)) {
         return Err(OpError::refused(format!("{unit} is kept from starting, so the repairs are left to its operator"))
             .hint("Nothing was changed. To recover the broker now, leave out --before-start."));
     }
@@ -63,9 +63,6 @@ pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
 
 fn is_booting() -> bool {
     let uptime = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
-    uptime
-        .split(' ')
-        .next()
-        .and_then(|seconds| seconds.parse::<f64>().ok())
-        .is_some_and(|seconds| seconds < BOOT_SECONDS)
+    let seconds = uptime.split(' ').next().and_then(|seconds| seconds.parse::<f64>().ok());
+    seconds.is_some_and(|seconds| seconds < BOOT_SECONDS)
 }

@@ -56,7 +56,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::cluster::Cluster;
 use crate::client::{Api, KafkaError};
 use crate::disk::VolumeSpace;
-use crate::format::config_table::Release;
+use crate::format::config_table::ReleaseSettings;
 use crate::format::group_record::{GroupRecordKey, OffsetCommitValue};
 use crate::format::metadata_record::{ClientQuotaRecord, encode};
 use crate::metadata::{ConfigSource, EffectiveSetting};
@@ -71,7 +71,7 @@ const PEER_DIR: &str = "/var/lib/kafka/data";
 const PEER_CAPACITY: u64 = 1 << 30;
 /// The timestamps with a special meaning in `ListOffsets`. The other negative ones ask for the log start.
 const LATEST: i64 = -1;
-const NEWEST: i64 = -3;
+const MAX_TIMESTAMP: i64 = -3;
 
 const TOPIC_RESOURCE: i8 = 2;
 
@@ -79,43 +79,42 @@ const TOPIC_RESOURCE: i8 = 2;
 pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
     let no_authorizer = DescribeAclsResponse::default().with_error_code(KafkaError::SECURITY_DISABLED.0);
     let coordinator = FindCoordinatorResponse::default().with_node_id(BrokerId(controller(cluster)));
-    on(request, |_: &ApiVersionsRequest| versions(cluster))
-        .or_else(|| on(request, |request| metadata(cluster, request)))
-        .or_else(|| on(request, |_: &DescribeTopicPartitionsRequest| eligible_replicas(cluster)))
-        .or_else(|| on(request, |_: &DescribeQuorumRequest| quorum(cluster)))
-        .or_else(|| on(request, |_: &DescribeAclsRequest| no_authorizer))
-        .or_else(|| nothing::<ListPartitionReassignmentsRequest>(request))
-        .or_else(|| nothing::<ListTransactionsRequest>(request))
-        .or_else(|| nothing::<DescribeGroupsRequest>(request))
-        .or_else(|| on(request, |request| offsets(cluster, broker, request)))
-        .or_else(|| on(request, |request| epoch_ends(cluster, broker, request)))
-        .or_else(|| on(request, |request| fetch(cluster, broker, request)))
-        .or_else(|| on(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
-        .or_else(|| on(request, no_producers))
-        .or_else(|| on(request, |request| describe_configs(cluster, request)))
-        .or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
-        .or_else(|| on(request, |_: &FindCoordinatorRequest| coordinator))
-        .or_else(|| on(request, |_: &ListGroupsRequest| list_groups(cluster, broker)))
-        .or_else(|| on(request, |request| fetch_commits(cluster, request)))
+    handle(request, |_: &ApiVersionsRequest| versions(cluster))
+        .or_else(|| handle(request, |request| metadata(cluster, request)))
+        .or_else(|| handle(request, |_: &DescribeTopicPartitionsRequest| eligible_replicas(cluster)))
+        .or_else(|| handle(request, |_: &DescribeQuorumRequest| quorum(cluster)))
+        .or_else(|| handle(request, |_: &DescribeAclsRequest| no_authorizer))
+        .or_else(|| handle_as_empty::<ListPartitionReassignmentsRequest>(request))
+        .or_else(|| handle_as_empty::<ListTransactionsRequest>(request))
+        .or_else(|| handle_as_empty::<DescribeGroupsRequest>(request))
+        .or_else(|| handle(request, |request| offsets(cluster, broker, request)))
+        .or_else(|| handle(request, |request| epoch_ends(cluster, broker, request)))
+        .or_else(|| handle(request, |request| fetch(cluster, broker, request)))
+        .or_else(|| handle(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
+        .or_else(|| handle(request, no_producers))
+        .or_else(|| handle(request, |request| describe_configs(cluster, request)))
+        .or_else(|| handle(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
+        .or_else(|| handle(request, |_: &FindCoordinatorRequest| coordinator))
+        .or_else(|| handle(request, |_: &ListGroupsRequest| list_groups(cluster, broker)))
+        .or_else(|| handle(request, |request| fetch_commits(cluster, request)))
 }
 
 /// Applies a request that changes the cluster, and returns its response.
 pub(super) fn change(cluster: &mut Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |request| alter_configs(cluster, request))
-        .or_else(|| on(request, |request| alter_quotas(cluster, request)))
-        .or_else(|| on(request, |request| delete_records(cluster, request)))
-        .or_else(|| on(request, |request| move_replicas(cluster, request)))
-        .or_else(|| on(request, |request| commit_offsets(cluster, request)))
+    handle(request, |request| alter_configs(cluster, request))
+        .or_else(|| handle(request, |request| alter_quotas(cluster, request)))
+        .or_else(|| handle(request, |request| delete_records(cluster, request)))
+        .or_else(|| handle(request, |request| move_replicas(cluster, request)))
+        .or_else(|| handle(request, |request| commit_offsets(cluster, request)))
 }
 
 /// Calls `handler` if `request` is of the type that it takes.
-fn on<A: Api>(request: &dyn Any, handler: impl FnOnce(&A) -> A::Response) -> Option<Box<dyn Any>> {
+fn handle<A: Api>(request: &dyn Any, handler: impl FnOnce(&A) -> A::Response) -> Option<Box<dyn Any>> {
     Some(Box::new(handler(request.downcast_ref()?)))
 }
 
-/// Answers with an empty list.
-fn nothing<A: Api<Response: Default>>(request: &dyn Any) -> Option<Box<dyn Any>> {
-    on::<A>(request, |_| A::Response::default())
+fn handle_as_empty<A: Api<Response: Default>>(request: &dyn Any) -> Option<Box<dyn Any>> {
+    handle::<A>(request, |_| A::Response::default())
 }
 
 fn text(text: &str) -> StrBytes {
@@ -128,7 +127,7 @@ fn ids(brokers: &[i32]) -> Vec<BrokerId> {
 
 /// The first running broker is the controller, and the coordinator of all groups.
 fn controller(cluster: &Cluster) -> i32 {
-    cluster.image.brokers().find(|broker| !broker.1.fenced).map_or(-1, |broker| broker.0)
+    cluster.image.brokers().find(|(_, broker)| !broker.fenced).map_or(-1, |(id, _)| id)
 }
 
 fn versions(cluster: &Cluster) -> ApiVersionsResponse {
@@ -139,14 +138,14 @@ fn versions(cluster: &Cluster) -> ApiVersionsResponse {
 }
 
 fn metadata(cluster: &Cluster, request: &MetadataRequest) -> MetadataResponse {
-    let brokers = cluster.image.brokers().filter(|broker| !broker.1.fenced).filter_map(|(id, broker)| {
-        let at = broker.endpoints.first()?;
+    let brokers = cluster.image.brokers().filter(|(_, broker)| !broker.fenced).filter_map(|(id, broker)| {
+        let endpoint = broker.endpoints.first()?;
         let broker = MetadataResponseBroker::default().with_node_id(BrokerId(id));
-        Some(broker.with_host(text(&at.host)).with_port(at.port.into()))
+        Some(broker.with_host(text(&endpoint.host)).with_port(endpoint.port.into()))
     });
     let topics = match &request.topics {
-        Some(wanted) => wanted.iter().filter_map(|asked| Some(topic(cluster, asked.name.as_ref()?))).collect(),
-        None => cluster.image.topics().map(|named| topic(cluster, named.0)).collect(),
+        Some(requested) => requested.iter().filter_map(|asked| Some(topic(cluster, asked.name.as_ref()?))).collect(),
+        None => cluster.image.topics().map(|(name, _)| topic(cluster, name)).collect(),
     };
     MetadataResponse::default()
         .with_cluster_id(cluster.host.identity.cluster_id.as_deref().map(text))
@@ -189,9 +188,9 @@ fn eligible_replicas(cluster: &Cluster) -> DescribeTopicPartitionsResponse {
 fn quorum(cluster: &Cluster) -> DescribeQuorumResponse {
     let end = cluster.image.next_offset.0;
     let voters = cluster.image.brokers().map(|(id, broker)| {
-        let seen = if broker.fenced { -1 } else { clock::now().0 };
+        let last_fetch = if broker.fenced { -1 } else { clock::now().0 };
         let voter = ReplicaState::default().with_replica_id(BrokerId(id)).with_log_end_offset(end);
-        voter.with_last_fetch_timestamp(seen).with_last_caught_up_timestamp(seen)
+        voter.with_last_fetch_timestamp(last_fetch).with_last_caught_up_timestamp(last_fetch)
     });
     let log = PartitionData::default()
         .with_leader_id(BrokerId(controller(cluster)))
@@ -201,15 +200,12 @@ fn quorum(cluster: &Cluster) -> DescribeQuorumResponse {
     DescribeQuorumResponse::default().with_topics(vec![TopicData::default().with_partitions(vec![log])])
 }
 
-fn key(topic: &str, partition: i32) -> TopicPartition {
-    TopicPartition::new(topic, partition)
-}
-
 fn offsets(cluster: &Cluster, broker: i32, request: &ListOffsetsRequest) -> ListOffsetsResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|asked| {
             let answer = ListOffsetsPartitionResponse::default().with_partition_index(asked.partition_index);
-            let Some(replica) = cluster.replica(broker, &key(&topic.name, asked.partition_index)) else {
+            let partition = TopicPartition::new(topic.name.as_str(), asked.partition_index);
+            let Some(replica) = cluster.replica(broker, &partition) else {
                 return answer.with_error_code(UNKNOWN);
             };
             let (timestamp, offset) = offset_at(replica, asked.timestamp).unwrap_or((-1, Offset(-1)));
@@ -220,12 +216,14 @@ fn offsets(cluster: &Cluster, broker: i32, request: &ListOffsetsRequest) -> List
     ListOffsetsResponse::default().with_topics(topics.collect())
 }
 
+/// Returns the timestamp and the offset that `ListOffsets` reports for `timestamp`.
 fn offset_at(replica: &SimulatedReplica, timestamp: i64) -> Option<(i64, Offset)> {
     match timestamp {
         LATEST => Some((-1, replica.end)),
-        NEWEST => replica
-            .find(replica.end.plus(-1), |batch| Some((batch.header().max_timestamp.0, batch.header().last_offset()))),
-        0.. => replica.find(replica.start, |batch| {
+        MAX_TIMESTAMP => replica.find_in_batches(replica.end.plus(-1), |batch| {
+            Some((batch.header().max_timestamp.0, batch.header().last_offset()))
+        }),
+        0.. => replica.find_in_batches(replica.start, |batch| {
             let mut first = None;
             if batch.header().max_timestamp.0 >= timestamp {
                 for_each_record(batch, |record| {
@@ -240,18 +238,18 @@ fn offset_at(replica: &SimulatedReplica, timestamp: i64) -> Option<(i64, Offset)
     }
 }
 
-/// Returns the newest epoch up to `wanted`, and where it ends.
-fn epoch_end(replica: &SimulatedReplica, wanted: i32) -> (i32, i64) {
+/// Returns the newest epoch up to `max_epoch`, and where it ends.
+fn epoch_end(replica: &SimulatedReplica, max_epoch: i32) -> (i32, i64) {
     let epochs = replica.epochs();
-    let epoch = epochs.iter().map(|entry| entry.epoch.0).rfind(|epoch| *epoch <= wanted).unwrap_or(wanted);
-    (epoch, epochs.iter().find(|entry| entry.epoch.0 > wanted).map_or(replica.end, |next| next.start_offset).0)
+    let epoch = epochs.iter().map(|entry| entry.epoch.0).rfind(|epoch| *epoch <= max_epoch).unwrap_or(max_epoch);
+    (epoch, epochs.iter().find(|entry| entry.epoch.0 > max_epoch).map_or(replica.end, |next| next.start_offset).0)
 }
 
 fn epoch_ends(cluster: &Cluster, broker: i32, request: &OffsetForLeaderEpochRequest) -> OffsetForLeaderEpochResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|asked| {
             let mut answer = EpochEndOffset::default().with_partition(asked.partition);
-            match cluster.replica(broker, &key(&topic.topic, asked.partition)) {
+            match cluster.replica(broker, &TopicPartition::new(topic.topic.as_str(), asked.partition)) {
                 Some(replica) => (answer.leader_epoch, answer.end_offset) = epoch_end(replica, asked.leader_epoch),
                 None => answer.error_code = UNKNOWN,
             }
@@ -265,11 +263,11 @@ fn epoch_ends(cluster: &Cluster, broker: i32, request: &OffsetForLeaderEpochRequ
 fn fetch(cluster: &Cluster, broker: i32, request: &FetchRequest) -> FetchResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|asked| {
-            let found =
-                cluster.replica(broker, &key(&topic.topic, asked.partition)).map(|replica| records(replica, asked));
-            found
-                .unwrap_or_else(|| FetchedPartition::default().with_error_code(UNKNOWN))
-                .with_partition_index(asked.partition)
+            let answer = match cluster.replica(broker, &TopicPartition::new(topic.topic.as_str(), asked.partition)) {
+                Some(replica) => fetch_partition(replica, asked),
+                None => FetchedPartition::default().with_error_code(UNKNOWN),
+            };
+            answer.with_partition_index(asked.partition)
         });
         FetchableTopicResponse::default().with_topic(topic.topic.clone()).with_partitions(partitions.collect())
     });
@@ -277,17 +275,18 @@ fn fetch(cluster: &Cluster, broker: i32, request: &FetchRequest) -> FetchRespons
 }
 
 /// Answers a fetch of one partition. A request with a `last_fetched_epoch` gets only the end of that epoch.
-fn records(replica: &SimulatedReplica, wanted: &FetchPartition) -> FetchedPartition {
+fn fetch_partition(replica: &SimulatedReplica, asked: &FetchPartition) -> FetchedPartition {
     let mut answer = FetchedPartition::default().with_log_start_offset(replica.start.0);
-    (answer.high_watermark, answer.last_stable_offset) = (replica.end.0, replica.end.0);
-    let from = Offset(wanted.fetch_offset);
-    if wanted.last_fetched_epoch >= 0 {
+    answer.high_watermark = replica.end.0;
+    answer.last_stable_offset = replica.end.0;
+    let from = Offset(asked.fetch_offset);
+    if asked.last_fetched_epoch >= 0 {
         (answer.diverging_epoch.epoch, answer.diverging_epoch.end_offset) =
-            epoch_end(replica, wanted.last_fetched_epoch);
+            epoch_end(replica, asked.last_fetched_epoch);
     } else if (replica.start..=replica.end).contains(&from) {
         let mut bytes = Vec::new();
-        let limit = usize::try_from(wanted.partition_max_bytes).unwrap_or(0);
-        replica.find(from, |batch| {
+        let limit = usize::try_from(asked.partition_max_bytes).unwrap_or(0);
+        replica.find_in_batches(from, |batch| {
             bytes.extend_from_slice(batch.bytes());
             (bytes.len() >= limit).then_some(())
         });
@@ -300,8 +299,8 @@ fn records(replica: &SimulatedReplica, wanted: &FetchPartition) -> FetchedPartit
 
 fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
     let describe = |dir: &Path| {
-        let led = cluster.local.keys().filter(|partition| !cluster.copies.contains_key(partition));
-        let topics = cluster.copies.keys().chain(led).filter_map(|partition| {
+        let led = cluster.local.keys().filter(|partition| !cluster.peer_replicas.contains_key(partition));
+        let topics = cluster.peer_replicas.keys().chain(led).filter_map(|partition| {
             let replica = cluster
                 .replica(broker, partition)
                 .filter(|replica| broker != cluster.id || replica.dir.starts_with(dir))?;
@@ -314,7 +313,10 @@ fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
         let (total, free) = if broker == cluster.id {
             VolumeSpace::of(dir).map_or((0, 0), |space| (space.total, space.free))
         } else {
-            (PEER_CAPACITY, PEER_CAPACITY.saturating_sub(cluster.copies.values().map(SimulatedReplica::bytes).sum()))
+            (
+                PEER_CAPACITY,
+                PEER_CAPACITY.saturating_sub(cluster.peer_replicas.values().map(SimulatedReplica::bytes).sum()),
+            )
         };
         DescribeLogDirsResult::default()
             .with_log_dir(text(&dir.to_string_lossy()))
@@ -342,19 +344,21 @@ fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> Dele
     let mut topics = Vec::new();
     for topic in &request.topics {
         let mut results = Vec::new();
-        for wanted in &topic.partitions {
-            let partition = key(&topic.name, wanted.partition_index);
-            let result = DeleteRecordsPartitionResult::default().with_partition_index(wanted.partition_index);
-            results.push(match cluster.copies.get_mut(&partition).or_else(|| cluster.local.get_mut(&partition)) {
-                Some(leader) if wanted.offset > leader.end.0 => {
-                    result.with_error_code(ResponseError::OffsetOutOfRange.code())
-                }
-                Some(leader) => match leader.delete_before(Offset(wanted.offset), clock::now()) {
-                    Ok(()) => result.with_low_watermark(leader.start.0),
-                    Err(_) => result.with_error_code(ResponseError::KafkaStorageError.code()),
+        for asked in &topic.partitions {
+            let partition = TopicPartition::new(topic.name.as_str(), asked.partition_index);
+            let result = DeleteRecordsPartitionResult::default().with_partition_index(asked.partition_index);
+            results.push(
+                match cluster.peer_replicas.get_mut(&partition).or_else(|| cluster.local.get_mut(&partition)) {
+                    Some(leader) if asked.offset > leader.end.0 => {
+                        result.with_error_code(ResponseError::OffsetOutOfRange.code())
+                    }
+                    Some(leader) => match leader.delete_before(Offset(asked.offset), clock::now()) {
+                        Ok(()) => result.with_low_watermark(leader.start.0),
+                        Err(_) => result.with_error_code(ResponseError::KafkaStorageError.code()),
+                    },
+                    None => result.with_error_code(UNKNOWN),
                 },
-                None => result.with_error_code(UNKNOWN),
-            });
+            );
         }
         topics.push(DeleteRecordsTopicResult::default().with_name(topic.name.clone()).with_partitions(results));
     }
@@ -364,13 +368,13 @@ fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> Dele
 fn move_replicas(cluster: &mut Cluster, request: &AlterReplicaLogDirsRequest) -> AlterReplicaLogDirsResponse {
     let mut results = Vec::new();
     for dir in &request.dirs {
-        for partition in
-            dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|index| key(&topic.name, *index)))
-        {
-            let error = move_replica(cluster, &partition, Path::new(dir.path.as_str())).err();
-            results.push(
-                AlterReplicaLogDirPartitionResult::default().with_error_code(error.map_or(0, |error| error.code())),
-            );
+        for topic in &dir.topics {
+            for index in &topic.partitions {
+                let partition = TopicPartition::new(topic.name.as_str(), *index);
+                let error = move_replica(cluster, &partition, Path::new(dir.path.as_str())).err();
+                let error_code = error.map_or(0, |error| error.code());
+                results.push(AlterReplicaLogDirPartitionResult::default().with_error_code(error_code));
+            }
         }
     }
     let topic = AlterReplicaLogDirTopicResult::default().with_partitions(results);
@@ -382,12 +386,12 @@ fn move_replica(cluster: &mut Cluster, partition: &TopicPartition, to: &Path) ->
     let replica = cluster.local.get_mut(partition).ok_or(ResponseError::ReplicaNotAvailable)?;
     replica.move_to(to.join(partition.to_string())).map_err(|_| ResponseError::KafkaStorageError)?;
     if cluster.image.partition(partition).is_some_and(|state| state.isr.contains(&cluster.id)) {
-        cluster.join(partition);
+        cluster.join_isr(partition);
     }
     Ok(())
 }
 
-fn code(source: ConfigSource) -> i8 {
+fn source_code(source: ConfigSource) -> i8 {
     match source {
         ConfigSource::Topic | ConfigSource::WhatIf => 1,
         ConfigSource::Broker => 2,
@@ -399,48 +403,50 @@ fn code(source: ConfigSource) -> i8 {
 
 fn config_entry(name: &str, value: Option<&str>, source: ConfigSource) -> DescribeConfigsResourceResult {
     let entry = DescribeConfigsResourceResult::default().with_name(text(name));
-    entry.with_value(value.map(text)).with_config_source(code(source))
+    entry.with_value(value.map(text)).with_config_source(source_code(source))
 }
 
 fn topic_entry(setting: &EffectiveSetting) -> DescribeConfigsResourceResult {
     // The values are in the unit of the topic's key, so they all carry its name.
-    let synonyms = std::iter::once(&setting.in_force).chain(&setting.behind).map(|level| {
+    let synonyms = std::iter::once(&setting.effective).chain(&setting.overridden).map(|level| {
         let synonym = DescribeConfigsSynonym::default().with_name(text(&setting.name));
-        synonym.with_value(Some(text(&level.value))).with_source(code(level.source))
+        synonym.with_value(Some(text(&level.value))).with_source(source_code(level.source))
     });
-    config_entry(&setting.name, Some(&setting.in_force.value), setting.in_force.source)
+    config_entry(&setting.name, Some(&setting.effective.value), setting.effective.source)
         .with_synonyms(synonyms.collect())
 }
 
-/// All brokers share this host's `server.properties`.
+/// Returns the settings of broker `id`. All brokers share this host's `server.properties`.
 fn broker_entries(cluster: &Cluster, id: i32) -> Vec<DescribeConfigsResourceResult> {
-    let entries = Release::nearest(cluster.host.version.version).keys().iter().map(|(name, key)| {
+    let entries = ReleaseSettings::nearest(cluster.host.version.version).keys().iter().map(|(name, key)| {
         let levels = [
             (cluster.image.broker_config(Some(id), name), ConfigSource::Broker),
             (cluster.image.broker_config(None, name), ConfigSource::AllBrokers),
             (cluster.host.candidate.broker.properties.get(*name).map(String::as_str), ConfigSource::Static),
         ];
         let (value, source) =
-            levels.into_iter().find(|level| level.0.is_some()).unwrap_or((key.default, ConfigSource::Default));
+            levels.into_iter().find(|(value, _)| value.is_some()).unwrap_or((key.default, ConfigSource::Default));
         config_entry(name, value, source)
     });
     entries.collect()
 }
 
 fn describe_configs(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
-    let table = cluster.config().table();
-    let results = request.resources.iter().map(|wanted| {
-        let name = wanted.resource_name.as_str();
+    let table = cluster.config().settings_table();
+    let results = request.resources.iter().map(|resource| {
+        let name = resource.resource_name.as_str();
         let result =
-            DescribeConfigsResult::default().with_resource_type(wanted.resource_type).with_resource_name(text(name));
-        let of_all = |(key, value)| config_entry(key, Some(value), ConfigSource::AllBrokers);
-        let mut entries: Vec<_> = match (wanted.resource_type, name.parse()) {
-            (TOPIC_RESOURCE, _) if cluster.image.topic(name).is_none() => return result.with_error_code(UNKNOWN),
-            (TOPIC_RESOURCE, _) => table.of(name).iter().map(topic_entry).collect(),
+            DescribeConfigsResult::default().with_resource_type(resource.resource_type).with_resource_name(text(name));
+        let cluster_default = |(key, value)| config_entry(key, Some(value), ConfigSource::AllBrokers);
+        let mut entries: Vec<_> = match (resource.resource_type, name.parse()) {
+            (TOPIC_RESOURCE, _) if cluster.image.topic(name).is_none() => {
+                return result.with_error_code(UNKNOWN);
+            }
+            (TOPIC_RESOURCE, _) => table.topic_settings(name).iter().map(topic_entry).collect(),
             (_, Ok(id)) => broker_entries(cluster, id),
-            (_, Err(_)) => cluster.image.broker_configs(None).map(of_all).collect(),
+            (_, Err(_)) => cluster.image.broker_configs(None).map(cluster_default).collect(),
         };
-        entries.retain(|entry| wanted.configuration_keys.as_ref().is_none_or(|keys| keys.contains(&entry.name)));
+        entries.retain(|entry| resource.configuration_keys.as_ref().is_none_or(|keys| keys.contains(&entry.name)));
         result.with_configs(entries)
     });
     DescribeConfigsResponse::default().with_results(results.collect())
@@ -448,17 +454,18 @@ fn describe_configs(cluster: &Cluster, request: &DescribeConfigsRequest) -> Desc
 
 /// Applies the changes, and rolls all of them back if a topic's setting is invalid or the request only validates.
 fn alter_configs(cluster: &mut Cluster, request: &IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse {
-    let image = cluster.image.clone();
+    let image_to_restore = cluster.image.clone();
     let unwritten = cluster.unwritten.len();
     let mut refusals = Vec::new();
     for resource in &request.resources {
         let kind = resource.resource_type;
         let name = resource.resource_name.as_str();
-        let known = cluster.config().table().of(name);
+        let settings = cluster.config().settings_table().topic_settings(name);
         for config in &resource.configs {
-            cluster.commit(encode::config(kind.cast_unsigned(), name, &config.name, config.value.as_deref()));
-            let is_known = known.iter().any(|setting| setting.name == config.name.as_str());
-            if kind == TOPIC_RESOURCE && (!is_known || cluster.config().of(name).1.is_some()) {
+            cluster.commit_metadata(encode::config(kind.cast_unsigned(), name, &config.name, config.value.as_deref()));
+            let is_known = settings.iter().any(|setting| setting.name == config.name.as_str());
+            // The second value of `for_topic` is the error about an invalid setting.
+            if kind == TOPIC_RESOURCE && (!is_known || cluster.config().for_topic(name).1.is_some()) {
                 let why = format!("The simulated broker does not accept this value of {}", config.name.as_str());
                 let refusal =
                     AlterConfigsResourceResponse::default().with_error_code(ResponseError::InvalidConfig.code());
@@ -467,7 +474,7 @@ fn alter_configs(cluster: &mut Cluster, request: &IncrementalAlterConfigsRequest
         }
     }
     if request.validate_only || !refusals.is_empty() {
-        cluster.image = image;
+        cluster.image = image_to_restore;
         cluster.unwritten.truncate(unwritten);
     } else {
         cluster.schedule_retention();
@@ -493,7 +500,7 @@ fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasRequest) -> Al
             let entity =
                 parts.map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
             let value = (!op.remove).then_some(op.value);
-            cluster.commit(encode::quota(&ClientQuotaRecord {
+            cluster.commit_metadata(encode::quota(&ClientQuotaRecord {
                 entity: entity.collect(),
                 key: op.key.to_string(),
                 value,
@@ -506,10 +513,9 @@ fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasRequest) -> Al
 /// Returns the offset of each group and partition from `__consumer_offsets`, replaced by what krescue has committed.
 fn commits(cluster: &Cluster) -> BTreeMap<(String, TopicPartition), Offset> {
     let mut found = BTreeMap::new();
-    for (_, replica) in
-        cluster.local.iter().chain(&cluster.copies).filter(|(partition, _)| partition.topic == "__consumer_offsets")
-    {
-        replica.find(replica.start, |batch| {
+    let replicas = cluster.local.iter().chain(&cluster.peer_replicas);
+    for (_, replica) in replicas.filter(|(partition, _)| partition.topic == "__consumer_offsets") {
+        replica.find_in_batches(replica.start, |batch| {
             for_each_record(batch, |record| {
                 if let Some(Ok(GroupRecordKey::Commit { group, topic, partition })) =
                     record.key.map(GroupRecordKey::decode)
@@ -529,7 +535,7 @@ fn list_groups(cluster: &Cluster, broker: i32) -> ListGroupsResponse {
     if broker != controller(cluster) {
         return ListGroupsResponse::default();
     }
-    let names: BTreeSet<_> = commits(cluster).into_keys().map(|key| key.0).collect();
+    let names: BTreeSet<_> = commits(cluster).into_keys().map(|(group, _)| group).collect();
     let groups = names.iter().map(|name| {
         let group = ListedGroup::default().with_group_id(GroupId(text(name)));
         group.with_protocol_type(text("consumer")).with_group_state(text("Empty"))
@@ -539,20 +545,19 @@ fn list_groups(cluster: &Cluster, broker: i32) -> ListGroupsResponse {
 
 fn fetch_commits(cluster: &Cluster, request: &OffsetFetchRequest) -> OffsetFetchResponse {
     let commits = commits(cluster);
-    let groups = request.groups.iter().map(|wanted| {
-        let is_wanted = |of: &TopicPartition| {
-            let mut topics = wanted.topics.iter().flatten();
-            wanted.topics.is_none()
-                || topics
-                    .any(|topic| topic.name.as_str() == of.topic && topic.partition_indexes.contains(&of.partition))
+    let groups = request.groups.iter().map(|asked| {
+        let is_asked = |TopicPartition { topic, partition }: &TopicPartition| {
+            let mut topics = asked.topics.iter().flatten();
+            asked.topics.is_none()
+                || topics.any(|entry| entry.name.as_str() == *topic && entry.partition_indexes.contains(partition))
         };
-        let own = commits.iter().filter(|((group, of), _)| group == wanted.group_id.as_str() && is_wanted(of));
-        let topics = own.map(|((_, of), offset)| {
-            let commit = OffsetFetchResponsePartitions::default().with_partition_index(of.partition);
-            let topic = OffsetFetchResponseTopics::default().with_name(TopicName(text(&of.topic)));
+        let own = commits.iter().filter(|((group, key), _)| group == asked.group_id.as_str() && is_asked(key));
+        let topics = own.map(|((_, partition), offset)| {
+            let commit = OffsetFetchResponsePartitions::default().with_partition_index(partition.partition);
+            let topic = OffsetFetchResponseTopics::default().with_name(TopicName(text(&partition.topic)));
             topic.with_partitions(vec![commit.with_committed_offset(offset.0)])
         });
-        OffsetFetchResponseGroup::default().with_group_id(wanted.group_id.clone()).with_topics(topics.collect())
+        OffsetFetchResponseGroup::default().with_group_id(asked.group_id.clone()).with_topics(topics.collect())
     });
     OffsetFetchResponse::default().with_groups(groups.collect())
 }

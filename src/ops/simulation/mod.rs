@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use self::broker::{SimulatedBroker, SimulatedSupervisor};
 use self::cluster::Cluster;
 use self::replica::SimulatedReplica;
-use crate::client::recorded::{self, Reply};
+use crate::client::recorded::{self, DemoReply};
 use crate::disk::{confined_to, files};
 use crate::engine::lock;
 use crate::host::last_run::DEMO_LOG;
@@ -47,9 +47,9 @@ type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 type Watcher = Box<dyn Fn(StartupReport) + Send>;
 
 static SIMULATION: Mutex<Option<Simulation>> = Mutex::new(None);
-/// Whether this process runs a simulation. It is outside `SIMULATION`, which stays locked for a whole recovery. So are
-/// `PROGRESS`, the newest report of a running startup, and `WATCHER`, which receives those reports.
+// These three are outside `SIMULATION`, because that stays locked for a whole recovery.
 static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
+/// The newest report of a running startup.
 static PROGRESS: Mutex<Option<StartupReport>> = Mutex::new(None);
 static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
 
@@ -87,7 +87,8 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn host(&mut self) -> Outcome<Host> {
+    /// Reads the demo's host at the current time. It refuses a log dir outside the demo's folder.
+    fn read_host(&mut self) -> Outcome<Host> {
         self.context.now = clock::now();
         let host = Host::find(&self.context, HostAccess::ALL_FILES)?;
         let is_inside = |dir: &Path| dir.canonicalize().is_ok_and(|real| real.starts_with(self.folder));
@@ -97,26 +98,27 @@ impl Simulation {
         }
     }
 
-    /// Builds the cluster from the metadata log, and routes this process's Kafka requests to it. A broker without peers
-    /// has only its disk, so its cluster is built again for each start.
+    /// Builds the cluster from the metadata log, with this host's broker fenced, and routes this process's Kafka
+    /// requests to it. A broker without peers has only its disk, so its cluster is built again for each start.
     fn form_cluster(&mut self, host: &Host) -> Outcome {
-        if self.cluster.as_ref().is_none_or(|cluster| cluster.copies.is_empty()) {
+        if self.cluster.as_ref().is_none_or(|cluster| cluster.peer_replicas.is_empty()) {
             let mut cluster = Cluster::of(host, self.folder)?;
             cluster.fence();
-            if self.cluster.is_none() && recorded::installed().is_some() {
-                cluster::take_over(&mut cluster, self.script.busy_topic.is_some())?;
+            // A demo can ship with a recording of real brokers' answers. The other brokers (the *peers*) begin in that
+            // state. With a busy topic, their logs end where this host's do, because its writes came later.
+            if self.cluster.is_none() && recorded::installed_recording().is_some() {
+                cluster::create_peers_from_recording(&mut cluster, self.script.busy_topic.is_some())?;
             }
-            recorded::simulate(cluster.addresses(), reply);
+            recorded::install_simulation(cluster.addresses(), reply);
             self.cluster = Some(cluster);
         }
         Ok(())
     }
 
     fn start(&mut self) -> Outcome {
-        let host = self.host()?;
-        if let Some(problem) =
-            check_rules(&host).problems.iter().find(|problem| problem.finding.severity == Severity::Fatal)
-        {
+        let host = self.read_host()?;
+        let problems = check_rules(&host).problems;
+        if let Some(problem) = problems.iter().find(|problem| problem.finding.severity == Severity::Fatal) {
             return Err(problem.finding.text.clone().into());
         }
         self.form_cluster(&host)?;
@@ -126,7 +128,7 @@ impl Simulation {
             self.broker = Some(SimulatedBroker::start(cluster, self.script)?);
         }
         self.supervisor = None;
-        // The simulated broker logs nothing from here on, so the failures would remain its last run.
+        // The server log has only the failed starts. If it stayed, krescue would take them for the broker's last run.
         let log = self.folder.join(DEMO_LOG);
         if log.exists() {
             files::remove_file(&log)?;
@@ -139,12 +141,12 @@ impl Simulation {
         if let Some(supervisor) = self.supervisor.take() {
             supervisor.stop(clock::now())?;
         }
-        let host = self.host()?;
+        let host = self.read_host()?;
         if let Some((broker, cluster)) = self.broker.take().zip(self.cluster.as_mut()) {
             cluster.host = host;
             let last = broker.interrupted(StartupEnd::Stopped { signal: "SIGTERM".to_owned() });
             let stopped = broker.stop(cluster);
-            report(last);
+            report_progress(last);
             self.tick();
             stopped?;
         }
@@ -167,16 +169,15 @@ impl Simulation {
     fn tick(&mut self) {
         self.restart_if_due();
         let Some(cluster) = &mut self.cluster else { return };
-        let worked = self.broker.as_mut().map_or(Ok(None), |broker| broker.work(cluster)).map(report);
+        let worked = self.broker.as_mut().map_or(Ok(None), |broker| broker.tick(cluster)).map(report_progress);
         // Like Kafka, the broker does not survive a failed write.
         if let Err(error) = worked.and_then(|()| cluster.check_retention()) {
             tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
-            report(
-                self.broker.take().and_then(|broker| broker.interrupted(StartupEnd::Died { cause: error.to_string() })),
-            );
+            let end = StartupEnd::Died { cause: error.to_string() };
+            report_progress(self.broker.take().and_then(|broker| broker.interrupted(end)));
             cluster.fence();
         }
-        if let Err(error) = publish(self.folder, cluster, self.broker.is_some()) {
+        if let Err(error) = write_shared_state(self.folder, cluster, self.broker.is_some()) {
             tracing::debug!(target: "krescue", "Cannot share the simulated cluster: {error}");
         }
     }
@@ -199,7 +200,7 @@ pub(crate) fn begin(context: &Context, script: ScenarioScript) -> Result<Simulat
     let context = Context { bootstrap: None, command_config: None, ..context.clone() };
     let mut simulation = Simulation { context, script, folder, cluster: None, broker: None, supervisor: None };
     if script.has_peers {
-        let formed = simulation.host().and_then(|host| simulation.form_cluster(&host));
+        let formed = simulation.read_host().and_then(|host| simulation.form_cluster(&host));
         formed.map_err(|error| OpError::failed(format!("cannot simulate the demo's cluster: {error}")))?;
     }
     if script.is_looping {
@@ -231,7 +232,6 @@ fn verb(action: ServiceAction) -> &'static str {
     }
 }
 
-/// Starts or stops the simulated broker.
 pub(crate) fn run(action: ServiceAction) -> Result<(), OpError> {
     let done = match (lock(&SIMULATION).as_mut(), action) {
         (Some(simulation), ServiceAction::Start) => simulation.start(),
@@ -248,7 +248,8 @@ pub(crate) fn watch_startup(watcher: impl Fn(StartupReport) + Send + 'static) {
     *current = Some(Box::new(watcher));
 }
 
-fn report(report: Option<StartupReport>) {
+/// Passes a startup's report to the watcher, and keeps it for a later watcher unless the startup has ended.
+fn report_progress(report: Option<StartupReport>) {
     let watcher = lock(&WATCHER);
     *lock(&PROGRESS) = report.clone().filter(|report| report.end.is_none());
     if let Some((watcher, report)) = watcher.as_ref().zip(report) {
@@ -256,13 +257,13 @@ fn report(report: Option<StartupReport>) {
     }
 }
 
-fn reply(broker: i32, request: &dyn Any) -> Reply {
+fn reply(broker: i32, request: &dyn Any) -> DemoReply {
     let mut simulation = lock(&SIMULATION);
     match simulation.as_mut().and_then(|simulation| simulation.cluster.as_mut()) {
         Some(cluster) if cluster.is_up(broker) => {
-            Reply::Up(answer::read(cluster, broker, request).or_else(|| answer::change(cluster, request)))
+            DemoReply::Up(answer::read(cluster, broker, request).or_else(|| answer::change(cluster, request)))
         }
-        _ => Reply::Down,
+        _ => DemoReply::Down,
     }
 }
 
@@ -273,62 +274,63 @@ struct SharedState {
     addresses: BTreeMap<String, i32>,
     /// It tells a reader that the metadata log has grown.
     metadata_end: Offset,
+    // These are the metadata records that this host's log lacks, this broker's replicas, and the peers' replicas.
     unwritten: Vec<Vec<u8>>,
     local: Vec<(TopicPartition, SimulatedReplica)>,
     copies: Vec<(TopicPartition, SimulatedReplica)>,
     commits: Vec<((String, TopicPartition), Offset)>,
 }
 
-fn publish(folder: &Path, cluster: &Cluster, is_running: bool) -> Outcome {
+fn write_shared_state(folder: &Path, cluster: &Cluster, is_running: bool) -> Outcome {
     let bytes = serde_json::to_vec(&SharedState {
         is_running,
         addresses: cluster.addresses(),
         metadata_end: cluster.image.next_offset,
         unwritten: cluster.unwritten.clone(),
         local: Vec::from_iter(cluster.local.clone()),
-        copies: Vec::from_iter(cluster.copies.clone()),
+        copies: Vec::from_iter(cluster.peer_replicas.clone()),
         commits: Vec::from_iter(cluster.commits.clone()),
     })?;
-    broker::replace(&folder.join(SHARED_FILE), &bytes, clock::now())
+    broker::replace_file(&folder.join(SHARED_FILE), &bytes, clock::now())
 }
 
-fn read_shared(folder: &Path) -> Option<SharedState> {
+fn read_shared_state(folder: &Path) -> Option<SharedState> {
     serde_json::from_slice(&fs::read(folder.join(SHARED_FILE)).ok()?).ok()
 }
 
 /// Answers the requests of this process from the simulation in the demo's `folder`, if another process runs one.
 pub(crate) fn attach(context: &Context, folder: &Path) {
-    if let Some(state) = read_shared(folder) {
+    if let Some(state) = read_shared_state(folder) {
         ATTACHED.get_or_init(|| (context.clone(), folder.to_owned()));
-        recorded::simulate(state.addresses, reply_from_shared);
+        recorded::install_simulation(state.addresses, reply_from_shared);
     }
 }
 
 /// Checks whether another process runs a simulated broker on the log dirs of this one.
 pub(crate) fn is_running_elsewhere() -> bool {
-    ATTACHED.get().and_then(|attached| read_shared(&attached.1)).is_some_and(|state| state.is_running)
+    ATTACHED.get().and_then(|(_, folder)| read_shared_state(folder)).is_some_and(|state| state.is_running)
 }
 
-fn reply_from_shared(broker: i32, request: &dyn Any) -> Reply {
+fn reply_from_shared(broker: i32, request: &dyn Any) -> DemoReply {
     let mut loaded = lock(&LOADED);
-    let state = ATTACHED.get().and_then(|attached| read_shared(&attached.1));
-    if state.as_ref() != loaded.as_ref().map(|loaded| &loaded.0) {
-        *loaded = state.and_then(|state| Some((state.clone(), load_shared(state)?)));
+    let state = ATTACHED.get().and_then(|(_, folder)| read_shared_state(folder));
+    if state.as_ref() != loaded.as_ref().map(|(state, _)| state) {
+        *loaded = state.and_then(|state| Some((state.clone(), cluster_from_shared(state)?)));
     }
     match loaded.as_ref() {
-        Some((_, cluster)) if cluster.is_up(broker) => Reply::Up(answer::read(cluster, broker, request)),
-        _ => Reply::Down,
+        Some((_, cluster)) if cluster.is_up(broker) => DemoReply::Up(answer::read(cluster, broker, request)),
+        _ => DemoReply::Down,
     }
 }
 
-fn load_shared(state: SharedState) -> Option<Cluster> {
+fn cluster_from_shared(state: SharedState) -> Option<Cluster> {
     let (context, folder) = ATTACHED.get()?;
     let mut cluster = Cluster::of(&Host::find(context, HostAccess::ALL_FILES).ok()?, folder).ok()?;
     for value in state.unwritten {
-        cluster.commit(value);
+        cluster.commit_metadata(value);
     }
     cluster.local.extend(state.local);
-    cluster.copies.extend(state.copies);
+    cluster.peer_replicas.extend(state.copies);
     cluster.commits.extend(state.commits);
     Some(cluster)
 }

@@ -49,18 +49,18 @@ pub(super) fn for_each_record(batch: &Batch<'_>, visit: impl FnMut(Record<'_>)) 
 
 /// Appends to a file, and dates it by the demo's clock.
 pub(super) fn append(path: &Path, bytes: &[u8], at: Timestamp) -> io::Result<()> {
-    let mut file = files::append(path)?;
+    let mut file = files::open_append(path)?;
     file.write_all(bytes)?;
-    date(&file, at)
+    set_mtime(&file, at)
 }
 
-pub(super) fn date(file: &File, at: Timestamp) -> io::Result<()> {
+pub(super) fn set_mtime(file: &File, at: Timestamp) -> io::Result<()> {
     file.set_modified(UNIX_EPOCH + Duration::from_millis(at.0.unsigned_abs()))
 }
 
 /// Overwrites `to` in place, so that a reader never finds a segment shorter than it was.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
-    let mut file = files::edit(to).or_else(|_| files::create_new(to, files::SHARED))?;
+    let mut file = files::open_read_write(to).or_else(|_| files::create_new(to, files::SHARED_MODE))?;
     let len = io::copy(&mut files::open(from)?, &mut file)?;
     file.set_len(len)?;
     file.set_modified(from.metadata()?.modified()?)
@@ -88,17 +88,16 @@ impl SimulatedReplica {
 
     /// Returns the base offsets, oldest first.
     pub(super) fn segments(&self) -> Vec<Offset> {
-        let mut bases: Vec<_> = self.files().filter(|file| file.1 == FileKind::Log).map(|file| file.0).collect();
+        let mut bases: Vec<_> = self.files().filter(|(_, kind)| *kind == FileKind::Log).map(|(base, _)| base).collect();
         bases.sort_unstable();
         bases
     }
 
-    /// Returns the base offset of the segment that holds `offset`.
     pub(super) fn segment_of(&self, offset: Offset) -> Offset {
         self.segments().into_iter().rfind(|base| *base <= offset).unwrap_or(offset)
     }
 
-    pub(super) fn read(&self, base: Offset) -> Vec<u8> {
+    pub(super) fn read_segment(&self, base: Offset) -> Vec<u8> {
         fs::read(self.path(base, FileKind::Log)).unwrap_or_default()
     }
 
@@ -110,11 +109,14 @@ impl SimulatedReplica {
         self.segments().into_iter().map(|base| self.segment_bytes(base)).sum()
     }
 
-    /// Returns the first result of `find` for the batches from `offset` on.
-    pub(super) fn find<T>(&self, offset: Offset, mut find: impl FnMut(&Batch<'_>) -> Option<T>) -> Option<T> {
+    pub(super) fn find_in_batches<T>(
+        &self,
+        offset: Offset,
+        mut find: impl FnMut(&Batch<'_>) -> Option<T>,
+    ) -> Option<T> {
         let first = self.segment_of(offset);
         self.segments().into_iter().filter(|base| *base >= first).find_map(|base| {
-            batches(&self.read(base))
+            batches(&self.read_segment(base))
                 .filter(|batch| batch.header().next_offset() > offset)
                 .find_map(|batch| find(&batch))
         })
@@ -149,7 +151,10 @@ impl SimulatedReplica {
     /// Begins a segment at the log end, unless one begins there.
     pub(super) fn roll(&self, at: Timestamp) -> io::Result<()> {
         let paths = [FileKind::Index, FileKind::TimeIndex, FileKind::Log].map(|kind| self.path(self.end, kind));
-        paths.iter().filter(|path| !path.exists()).try_for_each(|path| date(&files::create(path, files::SHARED)?, at))
+        paths
+            .iter()
+            .filter(|path| !path.exists())
+            .try_for_each(|path| set_mtime(&files::create(path, files::SHARED_MODE)?, at))
     }
 
     pub(super) fn roll_if_over(&self, bytes: u64, at: Timestamp) -> io::Result<()> {
@@ -191,12 +196,12 @@ impl SimulatedReplica {
     }
 
     /// Writes the indexes of the active segment, with an entry for each batch.
-    pub(super) fn index(&self) -> io::Result<()> {
+    pub(super) fn write_indexes(&self) -> io::Result<()> {
         let base = self.segment_of(self.end);
         let mut offsets = Vec::new();
         let mut times = Vec::<TimeEntry>::new();
         let mut position = 0;
-        for batch in batches(&self.read(base)) {
+        for batch in batches(&self.read_segment(base)) {
             let header = batch.header();
             let relative_offset = i32::try_from(header.last_offset().0 - base.0).map_err(io::Error::other)?;
             offsets.extend((position > 0).then_some(OffsetEntry { relative_offset, position }));
@@ -209,19 +214,20 @@ impl SimulatedReplica {
         files::write(&self.path(base, FileKind::TimeIndex), time_index::encode(&times))
     }
 
-    fn remove(&self, is_removed: impl Fn(Offset) -> bool) -> io::Result<()> {
-        let removed: Vec<_> = self.files().filter(|file| is_removed(file.0)).collect();
+    fn remove_segments(&self, is_removed: impl Fn(Offset) -> bool) -> io::Result<()> {
+        let removed: Vec<_> = self.files().filter(|(base, _)| is_removed(*base)).collect();
         removed.into_iter().try_for_each(|(base, kind)| files::remove_file(&self.path(base, kind)))
     }
 
     /// Raises the log start offset, and deletes the segments before it.
     pub(super) fn delete_before(&mut self, offset: Offset, now: Timestamp) -> io::Result<()> {
-        (self.start, self.end) = (self.start.max(offset), self.end.max(offset));
+        self.start = self.start.max(offset);
+        self.end = self.end.max(offset);
         if self.start == self.end {
             self.roll(now)?;
         }
         let first = self.segment_of(self.start);
-        self.remove(|base| base < first)?;
+        self.remove_segments(|base| base < first)?;
         self.write_epochs(self.epochs())
     }
 
@@ -236,7 +242,7 @@ impl SimulatedReplica {
     pub(super) fn copy_valid(&mut self, source: &Self, limit: Offset) -> io::Result<()> {
         let mut bases = source.segments().into_iter().filter(|base| *base <= limit).peekable();
         while let Some(base) = bases.next() {
-            let bytes = source.read(base);
+            let bytes = source.read_segment(base);
             let valid = batches(&bytes).map(|batch| *batch.header()).take_while(|header| header.next_offset() <= limit);
             let (end, len) = valid.fold((base, 0), |(_, len), header| (header.next_offset(), len + header.size()));
             self.end = end;
@@ -245,7 +251,7 @@ impl SimulatedReplica {
                 continue;
             }
             self.copy_files(source, base, &[FileKind::Log, FileKind::Snapshot])?;
-            let file = files::edit(&self.path(base, FileKind::Log))?;
+            let file = files::open_read_write(&self.path(base, FileKind::Log))?;
             let written = file.metadata()?.modified()?;
             file.set_len(len)?;
             file.set_modified(written)?;
@@ -256,17 +262,18 @@ impl SimulatedReplica {
             break;
         }
         self.write_epochs(source.epochs())?;
-        self.index()
+        self.write_indexes()
     }
 
-    /// Deletes the newest segments until the rest agrees with `leader`. Both have their segment borders at the same offsets.
+    /// Deletes the newest segments until the rest agrees with `leader`. Both roll their segments at the same offsets.
     pub(super) fn drop_divergent(&mut self, leader: &Self) -> io::Result<()> {
         for base in self.segments().into_iter().rev().take_while(|base| *base >= leader.segment_of(leader.start)) {
-            if leader.segment_of(base) == base && leader.read(base).starts_with(&self.read(base)) {
+            if leader.segment_of(base) == base && leader.read_segment(base).starts_with(&self.read_segment(base)) {
                 break;
             }
-            self.remove(|segment| segment >= base)?;
-            (self.start, self.end) = (self.start.min(leader.end), base.min(leader.end));
+            self.remove_segments(|segment| segment >= base)?;
+            self.start = self.start.min(leader.end);
+            self.end = base.min(leader.end);
         }
         Ok(())
     }
@@ -274,7 +281,7 @@ impl SimulatedReplica {
     /// Fetches the rest of one segment from `leader`.
     pub(super) fn fetch(&mut self, leader: &Self, now: Timestamp) -> io::Result<()> {
         let base = leader.segment_of(self.end.max(leader.start));
-        self.remove(|segment| segment > base)?;
+        self.remove_segments(|segment| segment > base)?;
         self.copy_files(leader, base, &FileKind::ALL)?;
         self.end = leader.segments().into_iter().find(|segment| *segment > base).unwrap_or(leader.end);
         self.write_epochs(leader.epochs())?;

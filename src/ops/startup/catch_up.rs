@@ -6,23 +6,21 @@ use std::path::PathBuf;
 
 use crate::host::Host;
 use crate::metadata::MetadataImage;
-use crate::observe::CatchUp;
+use crate::observe::IsrCatchUp;
 use crate::ops::metadata::follower::MetadataFollower;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::terms::Timestamp;
 
-/// Follows the metadata log of a broker.
 #[derive(Debug)]
 pub(crate) struct CatchUpWatch {
     follower: MetadataFollower,
     broker: i32,
     /// The incarnation id of the broker that `last` describes.
     incarnation: Option<String>,
-    last: Option<CatchUp>,
+    last: Option<IsrCatchUp>,
 }
 
 impl CatchUpWatch {
-    /// Finds the metadata log of a broker.
     pub(crate) fn find(host: &Host) -> Option<Self> {
         let follower = MetadataFollower::new(metadata_dir(host)?);
         Some(Self { follower, broker: host.node_id()?, incarnation: None, last: None })
@@ -31,9 +29,9 @@ impl CatchUpWatch {
     /// Reads what was appended since the last poll, and returns how far the broker has caught up.
     ///
     /// The broker counts as unregistered until the metadata log has its `incarnation` id. `None` accepts any id.
-    pub(crate) fn poll(&mut self, incarnation: Option<&str>) -> Option<CatchUp> {
+    pub(crate) fn poll(&mut self, incarnation: Option<&str>) -> Option<IsrCatchUp> {
         if self.follower.advance() || self.incarnation.as_deref() != incarnation {
-            self.last = self.follower.image().map(|image| of_image(image, self.broker, incarnation));
+            self.last = self.follower.image().map(|image| catch_up_in_image(image, self.broker, incarnation));
             self.incarnation = incarnation.map(str::to_owned);
         }
         self.last.clone()
@@ -48,21 +46,20 @@ pub(crate) fn metadata_dir(host: &Host) -> Option<PathBuf> {
 
 /// Counts the partitions of `broker` and those whose ISR lacks it. Its fencing is known only once it has registered
 /// with `incarnation`.
-pub(crate) fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> CatchUp {
-    let registered = image
-        .broker(broker)
-        .filter(|broker| incarnation.is_none_or(|wanted| broker.incarnation_id.to_string() == wanted));
-    let mut seen = CatchUp {
+pub(crate) fn catch_up_in_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> IsrCatchUp {
+    let registered =
+        image.broker(broker).filter(|broker| incarnation.is_none_or(|id| broker.incarnation_id.to_string() == id));
+    let mut catch_up = IsrCatchUp {
         fenced: registered.map(|broker| broker.fenced),
         as_of: (image.timestamp != Timestamp::NONE).then_some(image.timestamp),
-        ..CatchUp::default()
+        ..IsrCatchUp::default()
     };
     for (topic, number, partition) in image.partitions().filter(|(_, _, state)| state.replicas.contains(&broker)) {
-        seen.partitions += 1;
+        catch_up.partitions += 1;
         if !partition.isr.contains(&broker) {
-            seen.not_in_sync += 1;
-            seen.first.get_or_insert_with(|| format!("{topic}-{number}"));
+            catch_up.not_in_sync += 1;
+            catch_up.first.get_or_insert_with(|| format!("{topic}-{number}"));
         }
     }
-    seen
+    catch_up
 }

@@ -6,13 +6,14 @@
 //!
 //! A log is *ours* if it belongs to this host's broker, and *foreign* if it is no Kafka server log at all.
 //! `watch.startup()` is the newest startup in the log, and the `candidate` is the configuration of the local broker.
+//! `watch.symptoms()` is what the log shows about a broker that was up. A *loss* leaves records deleted or unserved.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
+use super::background::FirstPassWatch;
 use super::catch_up::CatchUpWatch;
-use super::first_pass::FirstPassWatch;
 use super::last_stop::FailureWatch;
 use super::probe::{StartupProbe, starting_process};
 use super::setup::{
@@ -22,23 +23,23 @@ use super::setup::{
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
 use crate::check::health::{HealthFacts, OngoingStartup, ProcessPhase};
-use crate::check::judge_process;
-use crate::check::verdict::{Label, Urgency};
+use crate::check::judge_health;
+use crate::check::verdict::{Urgency, VerdictLabel};
 use crate::host::ports::client_ports;
-use crate::host::{BrokerCandidate, Host, HostAccess, HostBrokerState, Network, broker_state_of};
+use crate::host::{BrokerCandidate, Host, HostAccess, HostBrokerState, NetworkAccess, broker_state_of};
 use crate::log::Severity;
 use crate::observe::process::file_identity;
 use crate::observe::server_log::{
     ErrorCauseKind, LineTime, LogSource, LoggedProblem, LoggedStartup, StartupEnd, StartupPhase, announces_exit,
 };
 use crate::observe::{
-    CatchUp, KernelKill, LogOrigin, MetricsAgent, ProcessIdentity, SETTLE, StartupHistory, StartupReport, StartupWatch,
-    log_file_of,
+    IsrCatchUp, KernelKill, LINGER_TIME, LogOrigin, MetricsAgent, ProcessIdentity, StartupHistory, StartupReport,
+    StartupWatch, server_log_or_stdout_of,
 };
 use crate::ops::check::{StartupChecker, check_rules};
 use crate::ops::diagnosis::{diagnose, diagnose_log};
-use crate::ops::listing::{broker_facts, listed_facts};
-use crate::ops::next_step::broker_of;
+use crate::ops::listing::{broker_facts, log_dir_overviews};
+use crate::ops::next_step::broker_control;
 use crate::ops::offline::repeated_options;
 use crate::ops::preflight::rules::startup_problems;
 use crate::ops::recording::Recorder;
@@ -50,7 +51,7 @@ use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::outcome::{AfterStart, StartupEvidence, StartupOutcome, is_outage};
 use crate::present::startup::remedy;
 use crate::route::next_step::{NextStep, StepKind};
-use crate::route::{end_crash_loop, health_step};
+use crate::route::{health_step, step_to_end_crash_loop};
 use crate::terms::{CommandLine, Placeholder, Timestamp};
 
 /// The time between two [`Update::Progress`] events.
@@ -77,7 +78,6 @@ pub(crate) struct WatchRequest<'a> {
     pub(crate) log: Option<&'a Path>,
     /// The URL of a metrics agent, instead of those in the broker's command line.
     pub(crate) metrics: Option<&'a str>,
-    /// The new file to record to.
     pub(crate) record: Option<&'a Path>,
     pub(crate) until_in_sync: bool,
 }
@@ -120,17 +120,17 @@ pub(crate) fn follow_startup(
     let mut log_name = "the broker's server log".to_owned();
     let mut verdict = VerdictWatch::default();
     let (broker, log) = match request.log {
-        // A piped log may come from another host. It is the local broker's if it names the same log dirs.
+        // A piped log may come from another host (`Perhaps`). It is the local broker's if it names the same log dirs.
         Some(path) if path == Path::new("-") => {
             origin = LogOrigin::Perhaps;
-            (WatchedBroker::find(context).ok(), Ok(LogSource::input()))
+            (WatchedBroker::find(context).ok(), Ok(LogSource::standard_input()))
         }
         // A log file may be old or come from another host. Then it is the only source.
         Some(path) => {
             let broker = WatchedBroker::find(context).ok();
             candidate = broker.as_ref().map(|broker| broker.host.candidate.clone());
             log_name = format!("the server log {}", path.display());
-            let log = LogSource::named(path).map_err(|error| cannot_read(&log_name, &error))?;
+            let log = LogSource::open_file_or_pipe(path).map_err(|error| cannot_read(&log_name, &error))?;
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
         }
         None => {
@@ -148,22 +148,23 @@ pub(crate) fn follow_startup(
         Some(Err(_)) if request.log.is_some() => None,
         dirs => dirs.transpose()?,
     };
-    let was_up = request.log.is_some()
+    let was_already_up = request.log.is_some()
         && origin == LogOrigin::Own
         && process.is_some()
         && host.is_some_and(|host| matches!(starting_process(host), Err(StartupProbe::NotStarting)));
     // For a broker that was up already, `--log` only explains the file, so the watch waits for no port.
     let ports = match host {
-        Some(host) if !was_up => client_ports(&host.candidate.broker),
+        Some(host) if !was_already_up => client_ports(&host.candidate.broker),
         _ => Vec::new(),
     };
     let agents = agent.map_or_else(|| process.map_or_default(metrics_agents), |agent| vec![agent]);
     let mut watch = start_watch(WatchSetup { process, log, origin, dirs, ports, agents }).map_err(cannot_watch)?;
-    watch.strays = host.and_then(stray_filter);
+    // The filter keeps harmless `-stray` directories from being reported as losses.
+    watch.stray_filter = host.and_then(stray_filter);
     if request.log.is_none() {
         watch.follow_process_log();
     }
-    if let Some(why) = watch.no_log() {
+    if let Some(why) = watch.no_log_reason() {
         listener(Update::WithoutLog(why))?;
     }
     let recorder = request.record.map(|file| begin_recording(context, file, broker.as_ref()));
@@ -171,7 +172,7 @@ pub(crate) fn follow_startup(
         context,
         candidate: host.map(|host| host.candidate.clone()).or(candidate),
         saw_locks_released: false,
-        was_up,
+        was_already_up,
         verdict,
         until_in_sync: request.until_in_sync,
         watch,
@@ -228,7 +229,7 @@ fn wait_for_log(
             if let Some(stop) = &report.last_stop {
                 listener(Update::LastStop(stop))?;
             }
-            if let Some(step) = end_crash_loop(&report, &broker_of(&broker.host)) {
+            if let Some(step) = step_to_end_crash_loop(&report, &broker_control(&broker.host)) {
                 listener(Update::Verdict { text: &start_headline(&report), step: step.text().as_deref() })?;
             }
         }
@@ -246,7 +247,7 @@ fn wait_for_log(
         if broker.host.broker_state.is_down()
             && let Some(file) = failures.poll(&broker.host)
         {
-            log = Some(LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error }));
+            log = Some(LogSource::open_file(&file).map_err(|error| NoLog::Unreadable { file, error }));
         }
     }
 }
@@ -255,10 +256,10 @@ fn wait_for_log(
 fn begin_recording(context: &Context, file: &Path, broker: Option<&WatchedBroker>) -> Result<Recorder, OpError> {
     let now = clock::now();
     let log_dirs = broker.map_or(&[][..], |broker| broker.host.log_dirs.as_slice());
-    let mut recorder = Recorder::create(file, &context.host, now, log_dirs)?;
+    let mut recorder = Recorder::create(file, &context.host_name, now, log_dirs)?;
     if let Some(broker) = broker {
         for fact in broker.facts(context)? {
-            recorder.take(now, fact).map_err(|error| recorder.write_error(&error))?;
+            recorder.record(now, fact).map_err(|error| recorder.write_error(&error))?;
         }
     }
     Ok(recorder)
@@ -272,7 +273,7 @@ struct StartupFollower<'a, 'l> {
     /// Whether the released locks of the log dirs showed that the broker is gone.
     saw_locks_released: bool,
     /// Whether the named log file is that of a broker that had started before the watch.
-    was_up: bool,
+    was_already_up: bool,
     until_in_sync: bool,
     watch: StartupWatch,
     /// What an error calls the log.
@@ -281,32 +282,33 @@ struct StartupFollower<'a, 'l> {
     listener: Listener<'l>,
     recorder: Option<Recorder>,
     catch_up: Option<CatchUpWatch>,
+    /// Forecasts what Kafka's first retention pass after the startup will delete.
     first_pass: Option<FirstPassWatch>,
 }
 
 impl StartupFollower<'_, '_> {
     /// Polls until the startup has ended or, with `until_in_sync`, until the broker is in sync.
     fn run(&mut self) -> Result<(StartupOutcome, Exit), OpError> {
-        let mut last: Option<Instant> = None;
-        let mut first: Option<Instant> = None;
+        let mut last_progress_at: Option<Instant> = None;
+        let mut first_report_at: Option<Instant> = None;
         let mut foreign_polls = 0_u64;
-        let read = self.watch.read_ahead(clock::now(), is_startup);
+        let read = self.watch.read_pipe_until(clock::now(), shows_startup);
         read.map_err(|error| cannot_read(&self.log_name, &error))?;
         loop {
             let interval = if self.watch.has_process() { POLL_INTERVAL } else { PROGRESS_INTERVAL };
             let report = self.poll(interval)?;
             if self.is_log_of_running_broker() {
-                return self.finish_running(report);
+                return self.finish_without_startup(report);
             }
-            self.verdict.poll(self.context, report.as_ref(), self.watch.is_ours(), &mut *self.listener)?;
-            let is_due = last.is_none_or(|last| last.elapsed() >= PROGRESS_INTERVAL);
+            self.verdict.poll(self.context, report.as_ref(), self.watch.is_local_broker_log(), &mut *self.listener)?;
+            let is_progress_due = last_progress_at.is_none_or(|at| at.elapsed() >= PROGRESS_INTERVAL);
             let Some(mut report) = report else {
-                foreign_polls += u64::from(self.watch.is_foreign());
-                if foreign_polls == 1 && self.watch.is_foreign() {
+                foreign_polls += u64::from(self.watch.has_only_unparsed_lines());
+                if foreign_polls == 1 && self.watch.has_only_unparsed_lines() {
                     (self.listener)(Update::UnknownLayout)?;
                 }
-                if is_due {
-                    last = Some(Instant::now());
+                if is_progress_due {
+                    last_progress_at = Some(Instant::now());
                     (self.listener)(Update::WaitingForLog)?;
                 }
                 continue;
@@ -316,31 +318,32 @@ impl StartupFollower<'_, '_> {
                 return self.finish(StartupEnd::Killed, AfterStart::Nothing, None);
             }
             // A pipe may begin with earlier startups and deliver the current one a moment later. So a failure in its
-            // first seconds (`SETTLE`) does not end the watch yet.
-            let may_be_old = first.get_or_insert_with(Instant::now).elapsed() < SETTLE
+            // first seconds (`LINGER_TIME`) does not end the watch yet.
+            let may_be_old = first_report_at.get_or_insert_with(Instant::now).elapsed() < LINGER_TIME
                 && report.progress.is_none()
                 && self.is_open_pipe();
             // A startup that hangs never logs an end.
-            let hang = self.watch.startup().and_then(LoggedStartup::hang);
-            let ended = report.end.clone().or(hang.map(|cause| StartupEnd::Died { cause }));
-            let ended = ended.filter(|end| *end == StartupEnd::Up || !may_be_old);
-            let is_ours = self.watch.is_ours();
+            let hang = self.watch.startup().and_then(LoggedStartup::hang_cause);
+            let end = report.end.clone().or(hang.map(|cause| StartupEnd::Died { cause }));
+            let end = end.filter(|end| *end == StartupEnd::Up || !may_be_old);
+            let shows_progress = is_progress_due || end.is_some();
+            let is_ours = self.watch.is_local_broker_log();
             if is_ours {
                 report.first_pass = self.first_pass.as_ref().and_then(FirstPassWatch::poll);
             }
-            if is_ours && report.phase > StartupPhase::Loading && (is_due || ended.is_some()) {
+            if is_ours && report.phase > StartupPhase::Loading && shows_progress {
                 report.catch_up = self.poll_metadata();
             }
             self.publish(&report)?;
-            if is_due || ended.is_some() {
-                last = Some(Instant::now());
+            if shows_progress {
+                last_progress_at = Some(Instant::now());
                 (self.listener)(Update::Progress(&report))?;
-                self.check_locks();
+                self.end_if_locks_released();
             }
-            match ended {
+            match end {
                 None => {}
                 Some(StartupEnd::Up) => {
-                    let after = if self.until_in_sync { self.wait_for_sync(report)? } else { self.settle()? };
+                    let after = if self.until_in_sync { self.wait_for_sync(report)? } else { self.read_late_errors()? };
                     return self.finish(StartupEnd::Up, after, None);
                 }
                 Some(end) => {
@@ -357,10 +360,9 @@ impl StartupFollower<'_, '_> {
         report.map_err(|error| cannot_read(&self.log_name, &error))
     }
 
-    /// Records a report and passes it to the listener.
     fn publish(&mut self, report: &StartupReport) -> Result<(), OpError> {
         if let Some(recorder) = &mut self.recorder {
-            let written = recorder.take(report.at, Fact::Boot(Box::new(report.clone())));
+            let written = recorder.record(report.at, Fact::Boot(Box::new(report.clone())));
             written.map_err(|error| recorder.write_error(&error))?;
         }
         (self.listener)(Update::Polled(report))
@@ -369,10 +371,10 @@ impl StartupFollower<'_, '_> {
     /// Waits briefly for the exception of a fatal error: a log collector may deliver it after the error's own line.
     fn with_late_exception(&mut self, end: StartupEnd) -> Result<StartupEnd, OpError> {
         let began = self.watch.startup().map(|startup| startup.began);
-        let last = self.watch.startup().and_then(|startup| startup.troubles.last());
+        let last = self.watch.startup().and_then(|startup| startup.problems.last());
         let is_incomplete =
             matches!(end, StartupEnd::Died { .. }) && last.is_some_and(|trouble| trouble.cause.is_none());
-        if !is_incomplete || !self.watch.may_grow() {
+        if !is_incomplete || !self.watch.log_may_grow() {
             return Ok(end);
         }
         self.poll_after_end(PROGRESS_INTERVAL)?;
@@ -382,24 +384,24 @@ impl StartupFollower<'_, '_> {
 
     /// Checks whether the only source is a pipe that is still open.
     fn is_open_pipe(&self) -> bool {
-        !self.watch.has_process() && !self.watch.is_by_file_alone() && self.watch.may_grow()
+        !self.watch.has_process() && !self.watch.has_only_log_file() && self.watch.log_may_grow()
     }
 
     /// Ends the watch of a log file if it names this host's log dirs and they are no longer locked. A broker holds
     /// those locks until it exits, whichever user runs it.
-    fn check_locks(&mut self) {
-        if !self.watch.is_by_file_alone() || self.saw_locks_released {
+    fn end_if_locks_released(&mut self) {
+        if !self.watch.has_only_log_file() || self.saw_locks_released {
             return;
         }
         let (Some(candidate), Some(startup)) = (&self.candidate, self.watch.startup()) else {
             return;
         };
-        let ours = &candidate.broker.log_dirs.value;
-        let is_ours = |path: &str| ours.iter().any(|dir| dir.to_str() == Some(path));
-        let is_here = !startup.dirs.is_empty() && startup.dirs.iter().all(|dir| is_ours(&dir.path));
-        if is_here && broker_state_of(candidate, ours) == HostBrokerState::Down {
+        let log_dirs = &candidate.broker.log_dirs.value;
+        let is_ours = |path: &str| log_dirs.iter().any(|dir| dir.to_str() == Some(path));
+        let names_local_dirs = !startup.dirs.is_empty() && startup.dirs.iter().all(|dir| is_ours(&dir.path));
+        if names_local_dirs && broker_state_of(candidate, log_dirs) == HostBrokerState::Down {
             self.saw_locks_released = true;
-            self.watch.give_up();
+            self.watch.mark_broker_gone();
         }
     }
 
@@ -408,25 +410,25 @@ impl StartupFollower<'_, '_> {
         let Some(mut report) = self.poll(interval)? else {
             return Ok(None);
         };
-        if self.watch.is_ours() {
+        if self.watch.is_local_broker_log() {
             report.catch_up = self.poll_metadata();
         }
         self.publish(&report)?;
         Ok(Some(report))
     }
 
-    fn poll_metadata(&mut self) -> Option<CatchUp> {
+    fn poll_metadata(&mut self) -> Option<IsrCatchUp> {
         let startup = self.watch.startup();
         let incarnation = startup.and_then(|startup| startup.incarnation.as_deref());
         self.catch_up.as_mut()?.poll(incarnation)
     }
 
     /// Keeps reading the log of a broker that has just started, because some errors follow the start.
-    fn settle(&mut self) -> Result<AfterStart, OpError> {
+    fn read_late_errors(&mut self) -> Result<AfterStart, OpError> {
         let begin = Instant::now();
         let had_process = self.watch.has_process();
-        while self.watch.may_grow()
-            && let Some(left) = SETTLE.checked_sub(begin.elapsed())
+        while self.watch.log_may_grow()
+            && let Some(left) = LINGER_TIME.checked_sub(begin.elapsed())
         {
             self.poll_after_end(left.min(POLL_INTERVAL))?;
         }
@@ -436,16 +438,16 @@ impl StartupFollower<'_, '_> {
 
     /// Reports progress until all partitions are in sync, or the broker exits.
     fn wait_for_sync(&mut self, mut report: StartupReport) -> Result<AfterStart, OpError> {
-        let mut seen = Instant::now();
-        let mut last = Instant::now();
+        let mut metadata_read_at = Instant::now();
+        let mut last_progress_at = Instant::now();
         loop {
             match &report.catch_up {
                 Some(catch_up) if !catch_up.is_behind() => {
                     (self.listener)(Update::Progress(&report))?;
-                    return self.settle();
+                    return self.read_late_errors();
                 }
-                Some(_) => seen = Instant::now(),
-                None if self.catch_up.is_none() || seen.elapsed() >= METADATA_TIMEOUT => {
+                Some(_) => metadata_read_at = Instant::now(),
+                None if self.catch_up.is_none() || metadata_read_at.elapsed() >= METADATA_TIMEOUT => {
                     return Ok(AfterStart::SyncUnknown);
                 }
                 None => {}
@@ -454,14 +456,14 @@ impl StartupFollower<'_, '_> {
                 return Ok(AfterStart::Exited);
             }
             // Without a process, only an open log shows that the broker is still running.
-            if !self.watch.has_process() && !self.watch.may_grow() {
+            if !self.watch.has_process() && !self.watch.log_may_grow() {
                 return Ok(AfterStart::SyncUnknown);
             }
             if let Some(next) = self.poll_after_end(PROGRESS_INTERVAL)? {
                 report = next;
             }
-            if last.elapsed() >= PROGRESS_INTERVAL {
-                last = Instant::now();
+            if last_progress_at.elapsed() >= PROGRESS_INTERVAL {
+                last_progress_at = Instant::now();
                 (self.listener)(Update::Progress(&report))?;
             }
         }
@@ -469,24 +471,26 @@ impl StartupFollower<'_, '_> {
 
     /// Checks whether the log shows only a broker that was running already, so that there is no startup to wait for.
     fn is_log_of_running_broker(&mut self) -> bool {
-        let has_ended = self.watch.startup().is_some_and(|startup| startup.end.is_some()) || !self.watch.may_grow();
-        let is_file = self.watch.is_by_file_alone();
+        let has_ended = self.watch.startup().is_some_and(|startup| startup.end.is_some()) || !self.watch.log_may_grow();
+        let is_file = self.watch.has_only_log_file();
         let startup = self.watch.startup();
-        // The process is known to be up, even if the log lacks the line that says so.
-        if self.was_up {
+        // The process is known to be up. Its log has a startup to report only if it has the line that says so.
+        if self.was_already_up {
             return startup.is_none_or(|startup| startup.end != Some(StartupEnd::Up));
         }
-        if startup.is_some_and(is_startup) || self.is_log_of_process() {
+        if startup.is_some_and(shows_startup) || self.is_log_of_process() {
             return false;
         }
         // The watch ends if the log has ended, or if it is a file that shows a problem. An open pipe, or a file without
         // a problem, stays watched for the next startup.
-        (has_ended || is_file)
-            && self.watch.symptoms().is_some_and(|log| has_ended || !diagnose_log(self.context, log).is_empty())
+        if has_ended {
+            return self.watch.symptoms().is_some();
+        }
+        is_file && self.watch.symptoms().is_some_and(|log| !diagnose_log(self.context, log).is_empty())
     }
 
     /// Ends the watch of a log without a startup. Only its losses are listed, because the diagnoses sum up its errors.
-    fn finish_running(&mut self, report: Option<StartupReport>) -> Result<(StartupOutcome, Exit), OpError> {
+    fn finish_without_startup(&mut self, report: Option<StartupReport>) -> Result<(StartupOutcome, Exit), OpError> {
         if let Some(mut report) = report {
             report.troubles.retain(LoggedProblem::is_loss);
             self.publish(&report)?;
@@ -494,7 +498,7 @@ impl StartupFollower<'_, '_> {
         if let Some(end) = self.watch.startup().and_then(|startup| startup.end.clone()) {
             self.with_late_exception(end)?;
         }
-        // `Up` only describes the broker. No startup was seen to succeed, so the exit code is that of a failure.
+        // `Up` and `Serving` mean that the log begins after the startup. None was seen to succeed, so the watch fails.
         let (outcome, _) = self.finish(StartupEnd::Up, AfterStart::Serving, None)?;
         Ok((outcome, Exit::Failed))
     }
@@ -502,7 +506,7 @@ impl StartupFollower<'_, '_> {
     /// Diagnoses the broker if it runs on this host, and else its log.
     fn diagnoses(&mut self) -> Vec<Diagnosis> {
         if let Some(candidate) = self.candidate.clone()
-            && self.watch.is_ours()
+            && self.watch.is_local_broker_log()
             && self.watch.is_running()
             && let Ok(host) = Host::open_in_any_state(self.context, candidate, HostAccess::FILES)
         {
@@ -511,17 +515,17 @@ impl StartupFollower<'_, '_> {
         self.watch.symptoms().map_or_default(|symptoms| diagnose_log(self.context, symptoms))
     }
 
-    /// Builds the outcome and the exit code from how the startup has ended and what happened `after` it. It fails if
+    /// Builds the outcome and the exit code from how the startup has ended and what happened after it. It fails if
     /// the input was no server log, or had no startup. A broker that is up gets exit code 3 if it has lost data, or if
     /// it is unknown whether it is in sync.
     fn finish(
         &mut self,
         end: StartupEnd,
-        after: AfterStart,
+        after_start: AfterStart,
         kernel_kill: Option<KernelKill>,
     ) -> Result<(StartupOutcome, Exit), OpError> {
-        let is_serving = after == AfterStart::Serving;
-        if self.watch.is_foreign() && !is_serving {
+        let is_serving = after_start == AfterStart::Serving;
+        if self.watch.has_only_unparsed_lines() && !is_serving {
             return Err(OpError::usage("the input is not a Kafka server log: no line has a timestamp and a log level, or an exception").code(ErrorCode::FileInvalid)
                 .hint("Pass the broker's server.log with --log FILE. krescue reads log4j patterns and JSON layouts, also from journalctl, kubectl and Docker."));
         }
@@ -533,13 +537,13 @@ impl StartupFollower<'_, '_> {
         }
         let losses = startup.map_or(0, |startup| startup.losses().count() as u64);
         let outages = startup.map_or(0, |startup| startup.losses().filter(|loss| is_outage(loss)).count() as u64);
-        let after = match startup {
-            Some(startup) if end == StartupEnd::Up => self.after_start(startup, after),
-            _ => after,
+        let after_start = match startup {
+            Some(startup) if end == StartupEnd::Up => self.fate_after_start(startup, after_start),
+            _ => after_start,
         };
-        let exit = match (&end, &after) {
+        let exit = match (&end, &after_start) {
             (StartupEnd::Up, AfterStart::Died { .. } | AfterStart::Exited) => Exit::Failed,
-            (StartupEnd::Up, after) if losses > 0 || *after == AfterStart::SyncUnknown => Exit::Findings,
+            (StartupEnd::Up, after_start) if losses > 0 || *after_start == AfterStart::SyncUnknown => Exit::Findings,
             (StartupEnd::Up, _) => Exit::Ok,
             _ => Exit::Failed,
         };
@@ -547,73 +551,78 @@ impl StartupFollower<'_, '_> {
             (Some(candidate), Some(startup)) if exit != Exit::Ok => causes_in_files(self.context, candidate, startup),
             _ => vec![],
         };
-        let remedy = startup.and_then(|startup| match (&after, exit) {
-            (AfterStart::Died { cause }, _) => remedy::remedy(cause),
-            (_, Exit::Failed) => remedy::after(startup).or_else(|| match &end {
-                // The log ends after an error that Kafka did not call fatal.
-                StartupEnd::Died { cause } => remedy::remedy(cause),
-                _ => None,
-            }),
-            _ => startup.troubles.iter().find_map(remedy::urgent),
-        });
-        let has_no_end = end == StartupEnd::Up
+        let remedy = startup.and_then(|startup| remedy_for(startup, &end, &after_start, exit));
+        let may_still_run = end == StartupEnd::Up
             && matches!(
-                after,
+                after_start,
                 AfterStart::Nothing | AfterStart::SyncUnknown | AfterStart::LogEnded | AfterStart::Serving
             );
-        let has_logged_end = !has_no_end && self.watch.no_log().is_none();
+        let has_logged_end = !may_still_run && self.watch.no_log_reason().is_none();
         let outcome = StartupOutcome {
             logged_at: if has_logged_end { startup.and_then(LoggedStartup::ended_at) } else { None },
             end,
-            after,
+            after_start,
             evidence: self.evidence(),
             kernel_kill,
             losses,
             outages,
             problems,
             remedy,
-            diagnoses: if has_no_end { self.diagnoses() } else { Vec::new() },
+            diagnoses: if may_still_run { self.diagnoses() } else { Vec::new() },
         };
         Ok((outcome, exit))
     }
 
-    /// Returns what became of a broker that has started. `seen` is what the watch saw itself.
-    fn after_start(&self, startup: &LoggedStartup, seen: AfterStart) -> AfterStart {
-        let is_unseen = !self.watch.has_process() && seen == AfterStart::Nothing;
+    /// Returns what became of a broker that has started. `observed` is what the watch saw itself.
+    fn fate_after_start(&self, startup: &LoggedStartup, observed: AfterStart) -> AfterStart {
+        let is_unobserved = !self.watch.has_process() && observed == AfterStart::Nothing;
         match (startup.fatal_error(), &startup.signal) {
             (Some(cause), _) => AfterStart::Died { cause },
             // With `--until-in-sync`, a stop counts as a failure, so that no script takes the replicas to be in sync.
             (None, Some(_)) if self.until_in_sync => AfterStart::Exited,
             (None, Some((_, signal))) => AfterStart::Stopped { signal: signal.clone() },
-            _ if is_unseen && (self.saw_locks_released || !self.watch.may_grow()) => AfterStart::LogEnded,
-            _ => seen,
+            _ if is_unobserved && (self.saw_locks_released || !self.watch.log_may_grow()) => AfterStart::LogEnded,
+            _ => observed,
         }
     }
 
     /// Checks whether the log belongs to a known process. A piped log may come from another host.
     fn is_log_of_process(&self) -> bool {
-        self.watch.is_ours() && self.watch.has_process()
+        self.watch.is_local_broker_log() && self.watch.has_process()
     }
 
-    /// Returns what the outcome is based on, so that the report can say how certain it is.
+    /// Returns what the outcome is based on, so that the report can say how certain it is. An `Excerpt` is text without
+    /// timestamps, a `Fragment` shows no startup, and `Log` is the log of a process that was seen to exit.
     fn evidence(&self) -> StartupEvidence {
-        if self.watch.no_log().is_some() {
+        let without_process = if self.is_log_of_process() { None } else { self.watch.startup() };
+        if self.watch.no_log_reason().is_some() {
             StartupEvidence::NoLog
-        } else if !self.is_log_of_process()
-            && self.watch.startup().is_some_and(|startup| startup.last == Some(LineTime::UNKNOWN))
-        {
+        } else if without_process.is_some_and(|startup| startup.last_event_at == Some(LineTime::UNKNOWN)) {
             StartupEvidence::Excerpt
-        } else if !self.is_log_of_process() && self.watch.startup().is_some_and(is_fragment) {
+        } else if without_process.is_some_and(is_fragment) {
             StartupEvidence::Fragment
         } else if self.saw_locks_released {
             StartupEvidence::Locks
-        } else if self.watch.is_by_file_alone() {
+        } else if self.watch.has_only_log_file() {
             StartupEvidence::FileOnly
         } else if self.is_log_of_process() && !self.watch.is_running() {
             StartupEvidence::Log
         } else {
             StartupEvidence::PipeOnly
         }
+    }
+}
+
+/// Returns the advice for the error that ended `startup` or the broker, or else for the first urgent one in its log.
+fn remedy_for(startup: &LoggedStartup, end: &StartupEnd, after: &AfterStart, exit: Exit) -> Option<&'static str> {
+    match (after, exit) {
+        (AfterStart::Died { cause }, _) => remedy::remedy(cause),
+        (_, Exit::Failed) => remedy::for_failed_startup(startup).or_else(|| match end {
+            // The log ends after an error that Kafka did not call fatal.
+            StartupEnd::Died { cause } => remedy::remedy(cause),
+            _ => None,
+        }),
+        _ => startup.problems.iter().find_map(remedy::urgent_remedy),
     }
 }
 
@@ -627,14 +636,13 @@ struct WatchedBroker {
 impl WatchedBroker {
     /// Finds the broker that the settings select, and its process if it is running.
     fn find(context: &Context) -> Result<Self, OpError> {
-        let host = Host::find(context, HostAccess::POLL)?.live();
+        let host = Host::find(context, HostAccess::POLL)?.uncached();
         let process = process_of(host.broker_state.pid().or(host.candidate.pid));
         Ok(Self { host, process })
     }
 
-    /// Searches for the process again.
     fn refresh(&mut self) {
-        self.host.broker_state = broker_state_of(&self.host.candidate, &self.host.guarded);
+        self.host.broker_state = broker_state_of(&self.host.candidate, &self.host.guarded_dirs);
         self.process = process_of(self.host.broker_state.pid());
     }
 
@@ -643,41 +651,40 @@ impl WatchedBroker {
         let process = self.process.filter(|process| process.is_running(Path::new(PROC)))?;
         // Kafka opens its log before it locks the log dirs.
         let has_locks =
-            matches!(&self.host.broker_state, HostBrokerState::Running { locked, .. } if !locked.is_empty());
+            matches!(&self.host.broker_state, HostBrokerState::Running { locked_dirs, .. } if !locked_dirs.is_empty());
         match open_server_log(process) {
             Err(NoLog::NoFile) if !has_locks => None,
             log => Some(log),
         }
     }
 
-    /// Returns the facts that a recording starts with.
     fn facts(&self, context: &Context) -> Result<Vec<Fact>, OpError> {
         let broker = broker_facts(context, &self.host, clock::now());
-        let listed = listed_facts(&read_listing(context, &self.host)?, &self.host);
+        let listed = log_dir_overviews(&read_listing(context, &self.host)?, &self.host);
         Ok(vec![Fact::Broker(Box::new(broker)), Fact::Listed(listed)])
     }
 
-    /// Checks whether `path` is the file that the process logs to.
     fn logs_to(&self, path: &Path) -> bool {
-        let own = self.process.and_then(|process| log_file_of(Path::new(PROC), process.pid).ok()?);
+        let own = self.process.and_then(|process| server_log_or_stdout_of(Path::new(PROC), process.pid).ok()?);
         own.and_then(|own| file_identity(&own)).is_some_and(|own| file_identity(path) == Some(own))
     }
 }
 
 fn process_of(pid: Option<u32>) -> Option<ProcessIdentity> {
-    ProcessIdentity::of(Path::new(PROC), pid?)
+    ProcessIdentity::read(Path::new(PROC), pid?)
 }
 
-/// Reports the verdict on a running startup whenever it changes. `checker` examines the process `pid` in the
-/// background, `check` is its newest result, and `shown` is the verdict that was last reported.
+/// Reports the verdict on a running startup whenever it changes.
 #[derive(Default)]
 struct VerdictWatch {
     pid: Option<u32>,
+    /// Examines the process `pid` in the background.
     checker: Option<(StartupChecker, Receiver<StartupCheck>)>,
+    /// The newest result of `checker`.
     check: Option<StartupCheck>,
     history: StartupHistory,
     watched_since: Option<Timestamp>,
-    shown: Option<(Label, NextStep)>,
+    last_reported: Option<(VerdictLabel, NextStep)>,
 }
 
 impl VerdictWatch {
@@ -689,6 +696,7 @@ impl VerdictWatch {
         }
         self.checker = pid.map(|_| {
             let (sender, checks) = mpsc::channel();
+            // `None` means that no earlier check in this process has a result to pass on.
             (StartupChecker::start(context, host, None, move |check| drop(sender.send(check))), checks)
         });
         self.check = self.checker.as_ref().and_then(|(_, checks)| checks.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
@@ -711,8 +719,8 @@ impl VerdictWatch {
         if report.is_some_and(|report| report.end.is_some()) {
             self.checker = None;
         }
-        let check = if is_ours { self.check.as_ref() } else { None };
-        listener(Update::OfflineReads(check.and_then(|check| check.offline_read_bytes)))?;
+        let startup_check = if is_ours { self.check.as_ref() } else { None };
+        listener(Update::OfflineReads(startup_check.and_then(|startup_check| startup_check.offline_read_bytes)))?;
         let (phase, startup) = match report {
             Some(report) if report.end.is_none() => {
                 let now = report.at;
@@ -720,18 +728,19 @@ impl VerdictWatch {
                 let startup = OngoingStartup { report, history: &self.history, problems: &[], watched_since, now };
                 (ProcessPhase::Running, Some(startup))
             }
-            None if check.is_some() => (ProcessPhase::Launching, None),
+            None if startup_check.is_some() => (ProcessPhase::Launching, None),
             _ => return Ok(()),
         };
-        let health = judge_process(&HealthFacts { phase, startup, check, ..HealthFacts::default() }, None);
+        // `None` means that no preflight check has run, so there are no problems to add.
+        let health = judge_health(&HealthFacts { phase, startup, startup_check, ..HealthFacts::default() }, None);
         let step = health_step(&health);
-        let now = Some((health.label, step.clone()));
+        let verdict = Some((health.label, step.clone()));
         let is_urgent = health.urgency == Urgency::Danger || matches!(step.kind, StepKind::RecoverOffline(_));
-        let is_ordinary = !is_urgent && self.shown.is_none() && self.history.failed.len() < 2;
-        if is_ordinary || self.shown == now {
+        let is_ordinary = !is_urgent && self.last_reported.is_none() && self.history.failed.len() < 2;
+        if is_ordinary || self.last_reported == verdict {
             return Ok(());
         }
-        self.shown = now;
+        self.last_reported = verdict;
         let command = if step.kind == StepKind::FollowStartup {
             None
         } else {
@@ -742,9 +751,10 @@ impl VerdictWatch {
 }
 
 /// Checks whether the lines of `startup` show a startup, and not only a running broker.
-fn is_startup(startup: &LoggedStartup) -> bool {
+fn shows_startup(startup: &LoggedStartup) -> bool {
+    let (_, total_partitions) = startup.partitions_done_and_total();
     startup.began.is_some()
-        || startup.logs().1 > 0
+        || total_partitions > 0
         || startup.loaded_in_ms.is_some()
         || startup.end == Some(StartupEnd::Up)
         || startup.fatal_error().is_some_and(|error| error.contains("startup"))
@@ -752,10 +762,11 @@ fn is_startup(startup: &LoggedStartup) -> bool {
 
 /// Checks whether the lines of `startup` end in an error that a running broker can log too.
 fn is_fragment(startup: &LoggedStartup) -> bool {
-    let is_possible = |cause: &str| !announces_exit(cause) && ErrorCauseKind::of(cause) != ErrorCauseKind::Registration;
-    !is_startup(startup)
-        && startup.hang().is_none()
-        && matches!(startup.end_if_gone(), StartupEnd::Died { cause } if is_possible(&cause))
+    let is_ambiguous =
+        |cause: &str| !announces_exit(cause) && ErrorCauseKind::classify(cause) != ErrorCauseKind::Registration;
+    !shows_startup(startup)
+        && startup.hang_cause().is_none()
+        && matches!(startup.end_if_gone(), StartupEnd::Died { cause } if is_ambiguous(&cause))
 }
 
 /// Returns the fatal preflight problems of `candidate`, if `startup` is a startup of that broker.
@@ -763,11 +774,11 @@ fn causes_in_files(context: &Context, candidate: &BrokerCandidate, startup: &Log
     if !names_a_log_dir(startup, &candidate.broker.log_dirs.value) {
         return Vec::new();
     }
-    let access = HostAccess::PREFLIGHT.limited_to(Network::Offline);
+    let access = HostAccess::PREFLIGHT.limited_to(NetworkAccess::Offline);
     let Ok(host) = Host::open_in_any_state(context, candidate.clone(), access) else {
         return Vec::new();
     };
-    let mut found = startup_problems(&host, &host.startup());
+    let mut found = startup_problems(&host, &host.startup_facts());
     found.retain(|problem| problem.finding.severity == Severity::Fatal);
     found
 }
@@ -779,5 +790,5 @@ fn names_a_log_dir(startup: &LoggedStartup, log_dirs: &[PathBuf]) -> bool {
     let in_cause = |cause: &str| paths().any(|path| cause.contains(path));
     in_progress
         || matches!(&startup.end, Some(StartupEnd::Died { cause }) if in_cause(cause))
-        || startup.troubles.iter().any(|trouble| trouble.cause.as_deref().is_some_and(in_cause))
+        || startup.problems.iter().any(|trouble| trouble.cause.as_deref().is_some_and(in_cause))
 }

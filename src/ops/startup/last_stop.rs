@@ -6,6 +6,7 @@
 //! A *run* is one life of Kafka's process, and its end is `Silent` if the log shows no signal, error or shutdown. The
 //! *rules* are the preflight checks that predict whether a startup fails. `host.launch` describes how the broker is
 //! started, and the *engine* is Docker or Podman.
+//! A dir `has_logs` if it is in `log.dirs`, and is not only the metadata log dir.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -17,17 +18,17 @@ use crate::disk::VolumeSpace;
 use crate::engine::{PlanStore, jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::host::Host;
-use crate::host::last_run::{journal_of, last_logged_run, modified_at, server_logs};
+use crate::host::last_run::{journal_label, last_logged_run, modified_at, server_logs};
 use crate::host::launch::{BrokerService, ContainerRun};
 use crate::host::ports::node_noun;
 use crate::log::{FindingCode, Severity};
-use crate::observe::container_engine::{log_name, refresh_output};
+use crate::observe::container_engine::{log_display_name, refresh_output_copy};
 use crate::observe::server_log::{ErrorCauseKind, FailedStart, LastRun, ProcessEnd, is_about_failed_dir, paths_in};
 use crate::observe::{TimedPhase, UnitHistory, UnitState, UnitTimeout};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::PlanKind;
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupFacts, freed_threshold};
-use crate::present::startup::last_stop::{self, CauseNow, LastStop};
+use crate::present::startup::last_stop::{self, CauseStatus, LastStop};
 use crate::present::text::{bytes, date_time};
 use crate::terms::{Timestamp, shell};
 
@@ -41,28 +42,40 @@ const JOURNAL_SLACK_MS: u32 = 1000;
 const ENGINE_SLACK_MS: i64 = 2_000;
 
 /// Returns the last stop of a stopped broker, and its problems. `problems` are those of the preflight rules.
-pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem]) -> Option<(LastStop, Vec<Problem>)> {
+pub(crate) fn explain_last_stop(
+    host: &Host,
+    facts: &StartupFacts,
+    problems: &[Problem],
+) -> Option<(LastStop, Vec<Problem>)> {
     let context = host.context();
     if !may_have_log(host) || !host.broker_state.is_down() {
         return None;
     }
     let node = node_noun(&host.candidate.broker);
     let mut logged_at = None;
-    let mut container = host.launch.container_run();
+    let mut container = host.launch.last_container_run();
     let mut stop = match last_run(host, container.as_ref()) {
         Ok(Some((mut run, source))) => {
-            container.take_if(|container| is_superseded(container.exit.at, run.at));
-            logged_at = Path::new(&source).is_file().then_some(run.written_at);
+            container.take_if(|container| is_superseded(container.exit.ended_at, run.ended_at));
+            logged_at = Path::new(&source).is_file().then_some(run.log_written_at);
             let written_at = written_by_kafka(context, facts, &run);
-            if let Some(at) = written_at.and_then(|_| unlogged_shutdown(facts, &run)) {
-                run = LastRun { end: ProcessEnd::Clean, at, failed_startups: 0, failed: Vec::new(), ..run };
-            } else if run.end == ProcessEnd::Silent && run.failed_startups == 0 {
-                // An idle broker logs nothing for hours.
+            if written_at.is_some()
+                && let Some(ended_at) = unlogged_shutdown(facts, &run)
+            {
+                run = LastRun {
+                    end: ProcessEnd::Clean,
+                    ended_at,
+                    failed_startup_count: 0,
+                    failed_attempts: Vec::new(),
+                    ..run
+                };
+            } else if run.end == ProcessEnd::Silent && run.failed_startup_count == 0 {
+                // An idle broker logs nothing for hours, so its last checkpoint shows better when it died.
                 let alive_at = written_at.or_else(|| written_before_jobs(context, facts, &run));
-                run.at = run.at.max(alive_at.unwrap_or(run.at));
+                run.ended_at = run.ended_at.max(alive_at.unwrap_or(run.ended_at));
             }
-            let now = cause_now(&run, written_at, host, facts, problems);
-            LastStop::of(node, &run, log_name(Path::new(&source)), &now, &TimeZone::system())
+            let cause = judge_cause(&run, written_at, host, facts, problems);
+            LastStop::of_run(node, &run, log_display_name(Path::new(&source)), &cause, &TimeZone::system())
         }
         Ok(None) => LastStop::without_log(node),
         Err((file, error)) => LastStop::unreadable(node, file.display().to_string(), &error),
@@ -80,7 +93,7 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
 
 /// Checks whether a server log can be expected. Most demos have none, nor do bare log dirs without a configuration.
 pub(crate) fn may_have_log(host: &Host) -> bool {
-    match host.context().whose {
+    match host.context().data_origin {
         DataOrigin::Demo => !server_logs(host).is_empty(),
         DataOrigin::Broker => host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty(),
     }
@@ -94,7 +107,7 @@ fn unlogged_shutdown(facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     };
     let at = facts.dirs.iter().filter(|dir| dir.has_logs).map(closed_at).min()??;
     // A startup that is killed early leaves the markers of the run before it.
-    let earliest = run.began_at.map_or(run.written_at.0 - LATER_RUN_MS, |began| began.0);
+    let earliest = run.began_at.map_or(run.log_written_at.0 - LATER_RUN_MS, |began| began.0);
     (run.end == ProcessEnd::Silent && at.0 >= earliest).then_some(at)
 }
 
@@ -113,14 +126,14 @@ impl FailureWatch {
 
     /// Returns the log in which a startup has failed since the last poll.
     pub(super) fn poll(&mut self, host: &Host) -> Option<PathBuf> {
-        let before = self.logs.iter().map(|(_, at)| *at).max()?;
+        let previous_write = self.logs.iter().map(|(_, at)| *at).max()?;
         for (file, at) in &mut self.logs {
-            refresh_output(file);
+            refresh_output_copy(file);
             *at = modified_at(file);
         }
-        self.logs.iter().find(|(_, at)| *at > before)?;
-        let (run, source) = last_run(host, host.launch.container_run().as_ref()).ok()??;
-        let has_failed = matches!(run.end, ProcessEnd::Error(_)) && Some(run.written_at) > before;
+        self.logs.iter().find(|(_, at)| *at > previous_write)?;
+        let (run, source) = last_run(host, host.launch.last_container_run().as_ref()).ok()??;
+        let has_failed = matches!(run.end, ProcessEnd::Error(_)) && Some(run.log_written_at) > previous_write;
         Some(PathBuf::from(source)).filter(|file| has_failed && file.is_file())
     }
 }
@@ -134,11 +147,11 @@ pub(super) fn last_run(
     container: Option<&ContainerRun>,
 ) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let logged = last_logged_run(host)?;
-    let of_engine = container.map(|container| (container.exit, container.output.clone().unwrap_or_default()));
-    if let Some((exit, output)) = of_engine.or_else(|| host.launch.pod_exit())
-        && logged.as_ref().is_none_or(|(run, _)| !is_superseded(exit.at, run.at))
+    let container_exit = container.map(|container| (container.exit, container.output.clone().unwrap_or_default()));
+    if let Some((exit, output)) = container_exit.or_else(|| host.launch.pod_exit())
+        && logged.as_ref().is_none_or(|(run, _)| !is_superseded(exit.ended_at, run.ended_at))
         && let Some(failed) = FailedStart::of_container(exit, &output)
-        && logged.as_ref().is_none_or(|(run, _)| run.end == ProcessEnd::Silent || run.at < failed.started_at)
+        && logged.as_ref().is_none_or(|(run, _)| run.end == ProcessEnd::Silent || run.ended_at < failed.started_at)
     {
         let source = if output.as_os_str().is_empty() { "the container's log".into() } else { output };
         return Ok(Some((failed.run, source.display().to_string())));
@@ -146,32 +159,33 @@ pub(super) fn last_run(
     let Some(unit) = &host.candidate.unit else {
         return Ok(logged);
     };
-    let failed = FailedStart::of(unit).filter(|failed| {
+    let failed = FailedStart::of_unit(unit).filter(|failed| {
         logged.as_ref().is_none_or(|(run, source)| {
             // The journal also has the lines of systemd and of scripts, so its last line need not be Kafka's.
             let last_line = match run.end {
-                _ if Path::new(source).is_file() => run.written_at,
+                _ if Path::new(source).is_file() => run.log_written_at,
                 ProcessEnd::Silent => return true,
-                ProcessEnd::Signal(_) | ProcessEnd::Error(_) | ProcessEnd::Clean => run.at,
+                ProcessEnd::Signal(_) | ProcessEnd::Error(_) | ProcessEnd::Clean => run.ended_at,
             };
             last_line < failed.started_at
         })
     });
-    Ok(failed.map(|failed| (failed.run, journal_of(unit))).or(logged))
+    Ok(failed.map(|failed| (failed.run, journal_label(unit))).or(logged))
 }
 
-/// Returns when Kafka last wrote its high watermarks, which it does every 5 seconds. A job of krescue writes them too.
+/// Returns when Kafka last wrote its high watermarks, which it does every 5 seconds. A job of krescue writes them too,
+/// so the result is `None` if a job may have run since the last log line.
 fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let job_at = context.state_path().and_then(|dir| modified_at(&jobs_dir(dir)));
     let newest = checkpoint_times(facts).max();
-    if job_at.is_none_or(|at| at < run.written_at) { newest } else { None }
+    if job_at.is_none_or(|at| at < run.log_written_at) { newest } else { None }
 }
 
 /// Returns the last write of high watermarks that is older than every job since `run`, and so is Kafka's.
 fn written_before_jobs(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let jobs = list_jobs(context.state_path()?).ok()?;
     let starts = jobs.iter().map(|job| job.spec.started_at);
-    let first = starts.filter(|at| *at >= run.written_at).min()?;
+    let first = starts.filter(|at| *at >= run.log_written_at).min()?;
     checkpoint_times(facts).filter(|at| *at < first).max()
 }
 
@@ -180,66 +194,75 @@ fn checkpoint_times(facts: &StartupFacts) -> impl Iterator<Item = Timestamp> {
 }
 
 /// Decides whether the cause of a failed `run` is still there. `written_at` is Kafka's last write to the log dirs. If
-/// it is much later than the log, a newer run has logged elsewhere.
-fn cause_now(
+/// it is much later than a logged failure or signal, a newer run has logged elsewhere.
+fn judge_cause(
     run: &LastRun,
     written_at: Option<Timestamp>,
     host: &Host,
     facts: &StartupFacts,
     problems: &[Problem],
-) -> CauseNow {
-    let is_end_unlogged = matches!(run.end, ProcessEnd::Silent | ProcessEnd::Clean) && run.failed_startups == 0;
-    let later = written_at.filter(|at| at.0 - run.written_at.0 > LATER_RUN_MS);
+) -> CauseStatus {
+    let is_end_unlogged = matches!(run.end, ProcessEnd::Silent | ProcessEnd::Clean) && run.failed_startup_count == 0;
+    let later = written_at.filter(|at| at.0 - run.log_written_at.0 > LATER_RUN_MS);
     if !is_end_unlogged && let Some(at) = later {
-        return CauseNow::Outdated(at);
+        return CauseStatus::Outdated(at);
     }
-    let cause = match &run.end {
-        _ if let Some(cause) = run.error() => Some(cause),
-        // Several startups that ended with a signal count as a failure without a known cause. A single one does not,
-        // because an operator may have stopped it.
-        ProcessEnd::Signal(_) if run.failed_startups > 1 => None,
-        ProcessEnd::Silent if run.failed_startups > 0 => None,
-        _ => return CauseNow::NoFailure,
+    let cause = run.unresolved_error();
+    // Several startups that ended with a signal count as a failure without a known cause. A single one does not,
+    // because an operator may have stopped it.
+    let has_failed_startups = match run.end {
+        ProcessEnd::Signal(_) => run.failed_startup_count > 1,
+        ProcessEnd::Silent => run.failed_startup_count > 0,
+        ProcessEnd::Error(_) | ProcessEnd::Clean => false,
     };
+    if cause.is_none() && !has_failed_startups {
+        return CauseStatus::NoFailure;
+    }
     if problems.iter().any(|problem| StartupImpact::of(problem) == StartupImpact::Fatal) {
-        return CauseNow::Blocked;
+        return CauseStatus::Blocked;
     }
     if let Some(cause) = cause {
-        return error_now(cause, run.written_at, host, facts, problems);
+        return judge_error(cause, run.log_written_at, host, facts, problems);
     }
     // After an offline recovery, the startup no longer does the work in which it was killed.
-    let is_recovered = |dir: &LogDirFacts| modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) > Some(run.written_at);
-    if facts.dirs.iter().filter(|dir| dir.has_logs).all(is_recovered) { CauseNow::NoFailure } else { CauseNow::Unknown }
+    let is_recovered =
+        |dir: &LogDirFacts| modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) > Some(run.log_written_at);
+    if facts.dirs.iter().filter(|dir| dir.has_logs).all(is_recovered) {
+        CauseStatus::NoFailure
+    } else {
+        CauseStatus::Unknown
+    }
 }
 
 /// Decides whether the error `cause`, logged at `since`, is gone, given that no rule predicts a failure now. That takes
 /// positive evidence for its kind, such as a free port, a freed volume or a changed file.
-fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, problems: &[Problem]) -> CauseNow {
+fn judge_error(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, problems: &[Problem]) -> CauseStatus {
     let launch = &host.launch;
     let is_changed = |path: &Path| changed_at(path) > Some(since);
     let in_log_dir = |path: &&Path| facts.dirs.iter().any(|dir| path.starts_with(&dir.path));
     let paths: Vec<PathBuf> = paths_in(cause).map(|path| launch.on_host(path)).collect();
     let config = facts.config.file.as_ref().map(|file| launch.on_host(file));
-    let named = || paths.iter().map(PathBuf::as_path).filter(in_log_dir);
-    let kind = if ErrorCauseKind::has_full_volume(cause) { ErrorCauseKind::Volume } else { ErrorCauseKind::of(cause) };
+    let named_paths = || paths.iter().map(PathBuf::as_path).filter(in_log_dir);
+    let kind =
+        if ErrorCauseKind::has_full_volume(cause) { ErrorCauseKind::Volume } else { ErrorCauseKind::classify(cause) };
     let is_gone = match kind {
         ErrorCauseKind::Heap => {
             let heap = facts.host.heap.as_ref();
-            return heap.map_or(CauseNow::Unknown, |heap| CauseNow::Heap(heap.value, heap.source.clone()));
+            return heap.map_or(CauseStatus::Unknown, |heap| CauseStatus::Heap(heap.value, heap.source.clone()));
         }
         ErrorCauseKind::Config => {
             let mut files = config.iter().chain(&paths).map(PathBuf::as_path);
-            return CauseNow::Config(files.find(|file| is_changed(file)).map(Path::to_owned));
+            return CauseStatus::Config(files.find(|file| is_changed(file)).map(Path::to_owned));
         }
         // A port conflict is gone if a listener's port is free, and the error names that port or the configuration has
         // changed. A free port alone proves nothing, because the error may be about the port of JMX.
         ErrorCauseKind::Port => facts.config.ports.iter().any(|port| {
             let number = port.listener.rsplit(':').next();
-            let is_named = cause.split([':', ' ', '.']).any(|word| Some(word) == number);
-            let is_moved = config.as_deref().is_some_and(is_changed);
+            let names_port = cause.split([':', ' ', '.']).any(|word| Some(word) == number);
+            let is_config_changed = config.as_deref().is_some_and(is_changed);
             // With JMX or an agent on a listener's port, the broker itself takes the port first.
-            let is_own = number.is_some_and(|number| launch.has_in_environment(number));
-            port.refused.is_none() && !is_own && (is_named || is_moved)
+            let is_taken_by_broker = number.is_some_and(|number| launch.has_number_in_variables(number));
+            port.bind_error.is_none() && !is_taken_by_broker && (names_port || is_config_changed)
         }),
         ErrorCauseKind::Lock => true,
         kind if kind == ErrorCauseKind::Volume || kind == ErrorCauseKind::Other && is_about_failed_dir(cause) => {
@@ -247,26 +270,26 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
                 problem.finding.severity > Severity::Routine
                     && matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
-            let volumes = SpaceNeed::of(facts);
+            let volumes = SpaceNeed::per_volume(facts);
             let is_cleaned = |volume: &SpaceNeed| has_cleanup_since(host, volume, since);
-            let is_full = volumes.iter().any(|volume| unmet_threshold(volume).is_some() && !is_cleaned(volume));
+            let is_full = volumes.iter().any(|volume| unmet_free_threshold(volume).is_some() && !is_cleaned(volume));
             // The error must be about a log dir's volume. It is if it names a log dir, if it names no path while the
             // server log's volume has room, or if a cleanup has run on such a volume since.
             let is_unnamed = paths.is_empty() && has_space_for_logs(host);
-            let is_ours = kind == ErrorCauseKind::Volume && (named().next().is_some() || is_unnamed)
+            let is_on_log_dir = kind == ErrorCauseKind::Volume && (named_paths().next().is_some() || is_unnamed)
                 || volumes.iter().any(is_cleaned);
-            is_ours && !is_full && !problems.iter().any(is_short)
+            is_on_log_dir && !is_full && !problems.iter().any(is_short)
         }
         // A permission error is gone only if the named path or a dir above it has changed, because the rules miss some
         // causes, such as an ACL.
-        ErrorCauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
+        ErrorCauseKind::Access => named_paths().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
         ErrorCauseKind::Files => facts.dirs.iter().any(|dir| {
             let mut entries = dir.entries.iter().map(|entry| dir.path.join(&entry.name));
             is_changed(&dir.path) || entries.any(|path| is_changed(&path))
         }),
         _ => false,
     };
-    if is_gone && !problems.iter().any(is_unreadable) { CauseNow::Gone } else { CauseNow::Unknown }
+    if is_gone && !problems.iter().any(is_unreadable) { CauseStatus::Gone } else { CauseStatus::Unknown }
 }
 
 /// Returns when the contents, the owner or the mode of a file last changed.
@@ -278,9 +301,9 @@ fn changed_at(path: &Path) -> Option<Timestamp> {
 /// Returns the free bytes that `volume` needs, if it is as full as when Kafka failed on it.
 pub(crate) fn need_after_failures(host: &Host, volume: &SpaceNeed) -> Option<u64> {
     // The server log is read only for a full volume.
-    let needed = unmet_threshold(volume)?;
-    let failed_at = last_logged_run(host).ok()??.0.out_of_space_at?;
-    (!has_cleanup_since(host, volume, failed_at)).then_some(needed)
+    let needed = unmet_free_threshold(volume)?;
+    let (run, _) = last_logged_run(host).ok()??;
+    (!has_cleanup_since(host, volume, run.out_of_space_at?)).then_some(needed)
 }
 
 /// Checks whether the volumes of the server logs have room. Apart from its log dirs, Kafka fills only those.
@@ -292,8 +315,9 @@ fn has_space_for_logs(host: &Host) -> bool {
 }
 
 /// Returns the free bytes from which `volume` counts as freed, if it has fewer.
-fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
-    Some(freed_threshold(VolumeSpace::of(volume.dirs.first()?).ok()?.total)).filter(|needed| volume.free < *needed)
+fn unmet_free_threshold(volume: &SpaceNeed) -> Option<u64> {
+    let threshold = freed_threshold(VolumeSpace::of(volume.dirs.first()?).ok()?.total);
+    (volume.free < threshold).then_some(threshold)
 }
 
 /// Checks whether a cleanup job has worked on `volume` after `since`, with no undo after it. That counts as freeing the
@@ -307,7 +331,6 @@ fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool 
     cleaned.any(|dir| volume.dirs.contains(&dir.path) && !dir.partitions.is_empty())
 }
 
-/// What systemd knows about the broker's unit.
 struct UnitFailures {
     state: UnitState,
     history: Option<UnitHistory>,
@@ -322,11 +345,11 @@ impl UnitFailures {
         ) {
             return None;
         }
-        // `unclear_service` names a unit or script whose command krescue could not work out, for example because its
+        // `ambiguous_service` names a unit or script whose command krescue could not work out, for example because its
         // environment file is missing. A name with a slash or a space is that of a script.
-        let unclear = host.launch.unclear_service.as_ref().filter(|name| !name.contains(['/', ' ']));
-        let state = UnitState::of(host.candidate.unit.as_ref().or(unclear)?)?;
-        Some(Self { history: state.history(), state })
+        let unclear = host.launch.ambiguous_service.as_ref().filter(|name| !name.contains(['/', ' ']));
+        let state = UnitState::query(host.candidate.unit.as_ref().or(unclear)?)?;
+        Some(Self { history: state.read_history(), state })
     }
 
     /// Returns what is in the way of the next start, in the order in which systemd meets it.
@@ -337,12 +360,12 @@ impl UnitFailures {
         let broken = state.broken_dependencies().into_iter();
         let mut problems: Vec<_> =
             broken.map(|(other, fault)| last_stop::failed_dependency(unit, &other, fault)).collect();
-        let refused_at = history.and_then(|history| history.refused_at);
-        if state.was_refused(history) && refused_at.is_none_or(|at| state.is_in_limit_interval(at)) {
+        let refused_at = history.and_then(|history| history.start_refused_at);
+        if state.was_start_refused(history) && refused_at.is_none_or(|at| state.counts_for_start_limit(at)) {
             problems.push(last_stop::start_limit(unit));
         }
-        for file in state.missing_files() {
-            problems.push(last_stop::missing_environment_file(unit, &file, state.possible_provider().as_deref()));
+        for file in state.missing_environment_files() {
+            problems.push(last_stop::missing_environment_file(unit, &file, state.possible_file_creator().as_deref()));
         }
         if history.is_none() && state.has_timed_out() {
             problems.push(last_stop::unexplained_timeout(unit));
@@ -355,12 +378,14 @@ impl UnitFailures {
     fn timeout(&self, facts: &StartupFacts, logged_at: Option<Timestamp>, stop: &mut LastStop) -> Option<Problem> {
         let timeout = self.history.as_ref()?.timeout.filter(|timeout| !has_closed_logs(facts, *timeout))?;
         let limit = self.state.timeout_ms(timeout.phase);
-        let remains = limit.is_some_and(|ms| ms <= timeout.waited_ms() + u64::from(JOURNAL_SLACK_MS));
+        let is_not_raised = limit.is_some_and(|ms| ms <= timeout.waited_ms() + u64::from(JOURNAL_SLACK_MS));
         let problem = last_stop::timed_out(self.state.name(), timeout, &TimeZone::system());
-        if stop.problem.is_none() && logged_at.is_none_or(|at| at.0 <= timeout.at.0 + i64::from(JOURNAL_SLACK_MS)) {
-            stop.set_timeout(timeout, journal_of(self.state.name()), &problem, remains);
+        if stop.problem.is_none()
+            && logged_at.is_none_or(|at| at.0 <= timeout.expired_at.0 + i64::from(JOURNAL_SLACK_MS))
+        {
+            stop.set_timeout(timeout, journal_label(self.state.name()), &problem, is_not_raised);
         }
-        remains.then_some(problem)
+        is_not_raised.then_some(problem)
     }
 }
 
@@ -370,7 +395,7 @@ fn has_closed_logs(facts: &StartupFacts, timeout: UnitTimeout) -> bool {
     timeout.phase == TimedPhase::Stop
         && dirs.all(|dir| {
             modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER))
-                .is_some_and(|at| (timeout.began..=timeout.at).contains(&at))
+                .is_some_and(|at| (timeout.began_at..=timeout.expired_at).contains(&at))
         })
 }
 
@@ -385,9 +410,9 @@ fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem
         || stop.is_cause_gone
         || problems.iter().any(|problem| StartupImpact::of(problem) == StartupImpact::Fatal);
     let (text, next) = if run.is_out_of_memory {
-        out_of_memory(run)
-    } else if run.is_start_pending && run.is_repeated() && !is_explained {
-        unexplained_restarts(run)
+        describe_out_of_memory(run)
+    } else if run.is_start_pending && run.has_restarted_repeatedly() && !is_explained {
+        describe_restarts(run)
     } else {
         return;
     };
@@ -397,7 +422,7 @@ fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem
     if run.is_out_of_memory && !has_own_error && stop.outcome != "startup_killed" {
         stop.outcome = "killed";
     }
-    stop.at = Some(run.exit.at.rfc3339());
+    stop.at = Some(run.exit.ended_at.rfc3339());
     stop.source = Some(format!("{}'s state of the container {}", run.engine.name(), run.container));
     stop.problem = Some(Problem::warning(FindingCode::HostAdvice, &text).kind(ProblemKind::LastStop).next(&next));
     // A broker that ran for long and is being restarted is in no crash loop, so the operator gets no next step.
@@ -409,10 +434,10 @@ fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem
 }
 
 /// Returns the description of a kill for lack of memory, and the remedy.
-pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
+pub(crate) fn describe_out_of_memory(run: &ContainerRun) -> (String, String) {
     let program = run.engine.program();
     let name = shell::quote(&run.container);
-    let at = date_time(run.exit.at, &TimeZone::system());
+    let at = date_time(run.exit.ended_at, &TimeZone::system());
     let victim = if run.exit.was_killed() { "the container" } else { "a process of the container" };
     let event = format!("The kernel killed {victim} {name} for lack of memory at {at} (OOMKilled).");
     match run.memory_limit {
@@ -431,7 +456,7 @@ pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
 }
 
 /// Returns the description of a series of restarts, and how to find their cause.
-pub(crate) fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
+pub(crate) fn describe_restarts(run: &ContainerRun) -> (String, String) {
     let engine = run.engine;
     let name = shell::quote(&run.container);
     let status = run.exit.status.map_or_default(|status| format!(" with status {status}"));
@@ -439,7 +464,7 @@ pub(crate) fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
         "{} has restarted the container {name} {} times. It last exited{status} at {}.",
         engine.name(),
         run.restarts,
-        date_time(run.exit.at, &TimeZone::system())
+        date_time(run.exit.ended_at, &TimeZone::system())
     );
     let next = if run.exit.was_killed() {
         "Find what kills the container. If it is the kernel's OOM killer, dmesg shows that.".to_owned()

@@ -6,7 +6,6 @@
 
 pub(crate) mod background;
 pub(crate) mod catch_up;
-mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;
 pub(crate) mod probe;

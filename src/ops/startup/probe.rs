@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use super::background::broker_process;
 use super::setup::{PROC, WatchSetup, loaded_dirs, open_server_log, start_watch, stray_filter};
-use crate::host::launch::log_of_process;
+use crate::host::launch::server_log_of_process;
 use crate::host::ports::{client_ports, serving_ports};
 use crate::host::{Host, HostBrokerState};
 use crate::observe::server_log::{LineTime, ServerLogReader, StartupEvent};
@@ -28,9 +28,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The name of the thread that runs Kafka's shutdown, as far as the kernel keeps it. The JVM starts it only then.
 const SHUTDOWN_THREAD: &str = "kafka-shutdown-";
 /// The most bytes of the server log that one poll for a shutdown reads, from its end.
-const MAX_READ: u64 = 1 << 20;
+const MAX_READ_BYTES: u64 = 1 << 20;
 
-/// Whether the broker is starting.
 #[derive(Debug)]
 pub(crate) enum StartupProbe {
     Starting(Box<StartupReport>),
@@ -76,7 +75,7 @@ pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupPr
 pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool) -> StartupProbe {
     let process = match starting_process(host) {
         Ok(process) => process,
-        Err(known) => return known,
+        Err(result) => return result,
     };
     let Ok(mut watch) = start_watch(WatchSetup {
         process: Some(process),
@@ -88,7 +87,7 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
     }) else {
         return StartupProbe::Unknown;
     };
-    watch.strays = stray_filter(host);
+    watch.stray_filter = stray_filter(host);
     let begin = Instant::now();
     let mut last: Option<StartupReport> = None;
     while begin.elapsed() < SAMPLE_TIME {
@@ -118,7 +117,7 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
 /// Returns when the process that holds the log dirs began.
 pub(crate) fn process_start(host: &Host) -> Option<Timestamp> {
     let proc = Path::new(PROC);
-    ProcessIdentity::of(proc, host.broker_state.pid()?)?.began_ms(proc).map(Timestamp)
+    ProcessIdentity::read(proc, host.broker_state.pid()?)?.began_ms(proc).map(Timestamp)
 }
 
 pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
@@ -129,11 +128,12 @@ pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
 #[derive(Debug)]
 pub(crate) struct ShutdownWatch {
     process: ProcessIdentity,
-    /// The thread ids of the last poll, and of the poll before it. The latter are old enough to have their final name.
-    threads: (HashSet<OsString>, HashSet<OsString>),
+    last_threads: HashSet<OsString>,
+    /// The thread ids of the poll before it, which are old enough to have their final name.
+    named_threads: HashSet<OsString>,
     log: Option<PathBuf>,
-    /// The inode of the log and the position in it.
-    position: (u64, u64),
+    log_inode: u64,
+    log_position: u64,
     reader: ServerLogReader,
     polls: u32,
     /// The last signal in the log, unless a process has started after it.
@@ -145,9 +145,11 @@ impl ShutdownWatch {
     pub(crate) fn new(process: ProcessIdentity) -> Self {
         Self {
             process,
-            threads: Default::default(),
+            last_threads: HashSet::new(),
+            named_threads: HashSet::new(),
             log: None,
-            position: (0, 0),
+            log_inode: 0,
+            log_position: 0,
             reader: ServerLogReader::new(),
             polls: 0,
             signal: None,
@@ -161,7 +163,7 @@ impl ShutdownWatch {
         // The log is searched for in polls 1, 2, 4, 8 and so on. The process opens it in its first seconds, and a
         // search reads the links of all its files.
         if self.polls.is_power_of_two() {
-            self.log = log_of_process(self.process.pid).ok().flatten();
+            self.log = server_log_of_process(self.process.pid).ok().flatten();
         }
         self.has_shutdown_thread |= self.find_shutdown_thread();
         self.has_shutdown_thread || self.has_logged_signal() == Some(true)
@@ -172,11 +174,10 @@ impl ShutdownWatch {
     fn find_shutdown_thread(&mut self) -> bool {
         let tasks = Path::new(PROC).join(self.process.pid.to_string()).join("task");
         let entries = fs::read_dir(&tasks).into_iter().flatten().flatten();
-        let now: HashSet<OsString> = entries.map(|task| task.file_name()).collect();
-        let (before, named) = std::mem::take(&mut self.threads);
+        let threads: HashSet<OsString> = entries.map(|task| task.file_name()).collect();
         let name = |id: &OsString| fs::read_to_string(tasks.join(id).join("comm")).unwrap_or_default();
-        let found = now.difference(&named).any(|id| name(id).starts_with(SHUTDOWN_THREAD));
-        self.threads = (now, before);
+        let found = threads.difference(&self.named_threads).any(|id| name(id).starts_with(SHUTDOWN_THREAD));
+        self.named_threads = std::mem::replace(&mut self.last_threads, threads);
         found
     }
 
@@ -184,42 +185,44 @@ impl ShutdownWatch {
     fn has_logged_signal(&mut self) -> Option<bool> {
         let mut file = File::open(self.log.as_ref()?).ok()?;
         let meta = file.metadata().ok()?;
-        let (inode, position) = self.position;
-        let is_same = inode == meta.ino() && position <= meta.len();
-        let from = (position * u64::from(is_same)).max(meta.len().saturating_sub(MAX_READ));
+        let is_same_file = self.log_inode == meta.ino() && self.log_position <= meta.len();
+        let unread_from = if is_same_file { self.log_position } else { 0 };
+        let from = unread_from.max(meta.len().saturating_sub(MAX_READ_BYTES));
         file.seek(SeekFrom::Start(from)).ok()?;
         let mut text = Vec::new();
-        file.take(MAX_READ).read_to_end(&mut text).ok()?;
-        self.position = (meta.ino(), from + text.len() as u64);
+        file.take(MAX_READ_BYTES).read_to_end(&mut text).ok()?;
+        self.log_inode = meta.ino();
+        self.log_position = from + text.len() as u64;
         self.reader.feed(&text, |logged| match logged.event {
             StartupEvent::Signal(_) => self.signal = Some(logged.time),
             StartupEvent::ProcessStarted => self.signal = None,
             _ => {}
         });
         // The log also has the shutdown of the previous process.
-        let zone = LineTime::zone_of(self.reader.last_time()?, meta.mtime() * 1000);
+        let zone = LineTime::utc_offset_from_mtime(self.reader.last_time()?, meta.mtime() * 1000);
         Some(self.signal?.0 - zone > self.process.began_ms(Path::new(PROC))?)
     }
 }
 
-/// Returns the id of another krescue that has the lock of a log dir. The kernel does not name the holder of such a lock.
+/// Returns the pid of another krescue that has locked a log dir. The kernel does not name the holder of such a lock.
 pub(crate) fn locking_krescue(broker_state: &HostBrokerState) -> Option<u32> {
-    let HostBrokerState::Running { pid: None, locked, .. } = broker_state else {
+    let HostBrokerState::Running { pid: None, locked_dirs, .. } = broker_state else {
         return None;
     };
+    // A demo's krescue holds the locks for its simulated broker, and must count as that broker.
     if simulation::is_running_elsewhere() {
         return None;
     }
-    let locks: Vec<PathBuf> = locked.iter().filter_map(|dir| dir.join(".lock").canonicalize().ok()).collect();
+    let locks: Vec<PathBuf> = locked_dirs.iter().filter_map(|dir| dir.join(".lock").canonicalize().ok()).collect();
     let program = |dir: &Path| Some(fs::read_link(dir.join("exe")).ok()?.file_name()?.to_owned());
-    let own = program(&Path::new(PROC).join("self"));
+    let own_program = program(&Path::new(PROC).join("self"));
     fs::read_dir(PROC).ok()?.flatten().find_map(|entry| {
         let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
         if pid == std::process::id() {
             return None;
         }
         let name = program(&entry.path())?;
-        if name != "krescue" && Some(name) != own {
+        if name != "krescue" && Some(name) != own_program {
             return None;
         }
         let mut open = fs::read_dir(entry.path().join("fd")).ok()?.flatten();

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::engine::SavedFolders;
+use crate::engine::PrescanFolders;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::host::Host;
 use crate::host::disk_errors::has_disk_errors;
@@ -16,7 +16,7 @@ use crate::present::prescan::{CrashCost, RecoveryCost, SavedScanCost};
 use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// The rates after a recovery by krescue. Each partition then loads faster, because Kafka need not sync it.
-const RECOVERED_RATES: StartupRates = StartupRates { per_log: 0.01, ..ASSUMED_RATES };
+const RECOVERED_RATES: StartupRates = StartupRates { seconds_per_log: 0.01, ..ASSUMED_RATES };
 
 /// Returns the cost for each log dir that can be read. For a stopped broker, it is that of the next startup.
 pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) -> Vec<CrashCost> {
@@ -24,13 +24,12 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
     let is_readable =
         |dir: &&LogDirFacts| dir.has_logs && host.log_dirs.contains(&dir.path) && !unreadable.contains(&dir.path);
     let of_dir = |dir: &LogDirFacts| {
-        let is_unclean = host.broker_state.is_running() || !dir.is_clean();
-        if !is_unclean {
+        if !host.broker_state.is_running() && dir.is_clean() {
             return crash_cost(context, host, &dir.path, &[]);
         }
         let logs = dir.logs().map(|log| Unflushed {
             dir_name: &log.dir_name,
-            segments: log.scanned().iter().map(|segment| (segment.base_offset, segment.bytes)).collect(),
+            segments: log.segments_to_scan().iter().map(|segment| (segment.base_offset, segment.bytes)).collect(),
         });
         crash_cost(context, host, &dir.path, &logs.collect::<Vec<_>>())
     };
@@ -41,7 +40,7 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
 pub(crate) fn sampled_crash_cost(host: &Host, dir: &crate::plan::sample::LogDirSample) -> Option<CrashCost> {
     let logs = dir.partitions.iter().filter(|log| log.partition.is_some()).map(|log| Unflushed {
         dir_name: &log.usage.name,
-        segments: log.unflushed().map(|segment| (segment.base_offset, segment.bytes)).collect(),
+        segments: log.unflushed_segments().map(|segment| (segment.base_offset, segment.bytes)).collect(),
     });
     let is_readable = dir.partitions.iter().all(|log| log.usage.error.is_none());
     is_readable.then(|| crash_cost(host.context(), host, &dir.path, &logs.collect::<Vec<_>>()))
@@ -56,21 +55,22 @@ struct Unflushed<'a> {
 fn crash_cost(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]) -> CrashCost {
     CrashCost {
         kafka_alone: estimate(host, dir, logs, None),
-        saved: saved_scan(context, host, dir, logs),
+        saved_scan: saved_scan_cost(context, host, dir, logs),
         dir: dir.to_owned(),
     }
 }
 
-fn saved_scan(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]) -> Option<SavedScanCost> {
-    let saved = SavedFolders::find(context.state_path()?, dir);
+/// Returns the cost with the saved scan, or `None` if there is none. Disk errors make a saved scan worthless.
+fn saved_scan_cost(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]) -> Option<SavedScanCost> {
+    let saved = PrescanFolders::find(context.state_path()?, dir);
     let last_pass = jiff::Timestamp::try_from(saved.last_pass(dir)?).ok()?;
     (!has_disk_errors(dir)).then(|| SavedScanCost {
-        rest: estimate(host, dir, logs, Some(&saved)),
+        remaining: estimate(host, dir, logs, Some(&saved)),
         last_pass: Timestamp(last_pass.as_millisecond()),
     })
 }
 
-fn estimate(host: &Host, dir: &Path, logs: &[Unflushed<'_>], saved: Option<&SavedFolders>) -> RecoveryCost {
+fn estimate(host: &Host, dir: &Path, logs: &[Unflushed<'_>], saved: Option<&PrescanFolders>) -> RecoveryCost {
     let reads = DirReads {
         dir: dir.to_owned(),
         logs: logs.iter().map(|log| (log.dir_name.to_owned(), unscanned_bytes(dir, log, saved))).collect(),
@@ -84,12 +84,12 @@ fn estimate(host: &Host, dir: &Path, logs: &[Unflushed<'_>], saved: Option<&Save
     }
 }
 
-fn unscanned_bytes(log_dir: &Path, log: &Unflushed<'_>, saved: Option<&SavedFolders>) -> u64 {
-    let rests = log.segments.iter().map(|(base_offset, bytes)| {
+fn unscanned_bytes(log_dir: &Path, log: &Unflushed<'_>, saved: Option<&PrescanFolders>) -> u64 {
+    let unscanned = log.segments.iter().map(|(base_offset, bytes)| {
         let path = || log_dir.join(log.dir_name).join(segment_file_name(*base_offset, FileKind::Log));
         bytes.saturating_sub(saved.map_or(0, |saved| saved.covered_bytes(&path())))
     });
-    rests.sum()
+    unscanned.sum()
 }
 
 fn recovery_threads(host: &Host) -> usize {

@@ -12,7 +12,7 @@ use crate::format::text::host_output;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::plan::cold_start::StartSteps;
 use crate::plan::{ColdStartPlan, DownHost, plan_cold_start};
-use crate::present::status::cold_start::differing;
+use crate::present::status::cold_start::differing_partitions;
 use crate::present::status::fleet::{self, FleetHost};
 use crate::settings::input::read_input_text;
 use crate::terms::{CommandLine, Order, limits};
@@ -22,9 +22,9 @@ pub(crate) struct Fleet {
     /// The hosts, worst first.
     pub(crate) hosts: Vec<FleetHost>,
     /// The warnings about hosts that are or may be missing.
-    pub(crate) gaps: Vec<String>,
+    pub(crate) warnings: Vec<String>,
     /// The note about skipped lines that are no errors.
-    pub(crate) skipped: Option<String>,
+    pub(crate) skipped_note: Option<String>,
     /// One entry for each cluster whose brokers are all stopped.
     pub(crate) cold_starts: Vec<ColdStart>,
 }
@@ -46,7 +46,7 @@ impl ColdStart {
             return true;
         };
         let quorum = cluster.quorum.as_ref();
-        differing(cluster).next().is_some()
+        differing_partitions(cluster).next().is_some()
             || cluster.metadata_gap.is_some()
             || quorum.is_some_and(|quorum| quorum.can_form == Some(false))
     }
@@ -65,31 +65,31 @@ impl Fleet {
             .hint(format!("Name a file with the output of `{}` from each host.", CommandLine::status().json()))
         })?;
         let output = host_output(&text, "status");
-        let mut gaps: Vec<String> =
-            output.silent.iter().map(|(host, reason)| fleet::silent_text(host, reason)).collect();
-        gaps.extend(fleet::error_lines_text(&output.error_lines));
+        let mut warnings: Vec<String> =
+            output.silent.iter().map(|(host, reason)| fleet::no_status_text(host, reason)).collect();
+        warnings.extend(fleet::error_lines_text(&output.error_lines));
         let mut hosts = Vec::new();
         for json in output.objects {
             match FleetHost::parse(json) {
                 Ok(host) => hosts.push(host),
-                Err(error) => gaps.push(format!("Skipped a status that krescue cannot read: {error}.")),
+                Err(error) => warnings.push(format!("Skipped a status that krescue cannot read: {error}.")),
             }
         }
         if hosts.is_empty() {
             let error = OpError::failed("the input has no status line").code(ErrorCode::FileInvalid);
-            return Err(gaps.into_iter().fold(error, OpError::hint).hint(format!(
+            return Err(warnings.into_iter().fold(error, OpError::hint).hint(format!(
                 "Run `{}` on each host, and pass all the lines to `{}`.",
                 CommandLine::status().json(),
                 CommandLine::status().merge("-")
             )));
         }
         hosts.order_by_key(|host| (Reverse(host.urgency()), host.name.clone()));
-        let skipped = fleet::other_lines_text(&output.other_lines);
-        Ok(Self { cold_starts: cold_starts(&mut hosts), hosts, gaps, skipped })
+        let skipped_note = fleet::other_lines_text(&output.other_lines);
+        Ok(Self { cold_starts: cold_starts(&mut hosts), hosts, warnings, skipped_note })
     }
 
     pub(crate) fn exit(&self) -> Exit {
-        let needs_attention = !self.gaps.is_empty()
+        let needs_attention = !self.warnings.is_empty()
             || self.hosts.iter().any(FleetHost::needs_attention)
             || self.cold_starts.iter().any(ColdStart::needs_attention);
         if needs_attention { Exit::Findings } else { Exit::Ok }
@@ -114,7 +114,7 @@ fn cold_starts(hosts: &mut [FleetHost]) -> Vec<ColdStart> {
                 return ColdStart::DuplicateId { cluster_id, broker };
             }
             let plan = plan_cold_start(&stopped);
-            let steps = StartSteps::of(&stopped, &plan, release);
+            let steps = StartSteps::choose(&stopped, &plan, release);
             ColdStart::Compared(Box::new(plan), steps)
         })
     };
@@ -124,6 +124,5 @@ fn cold_starts(hosts: &mut [FleetHost]) -> Vec<ColdStart> {
 fn duplicate_id(hosts: &[DownHost]) -> Option<i32> {
     let mut ids: Vec<i32> = hosts.iter().map(|host| host.node_id).collect();
     ids.sort_unstable();
-    let pair = ids.windows(2).find(|pair| pair.first() == pair.last())?;
-    pair.first().copied()
+    ids.array_windows().find_map(|[id, next]| (id == next).then_some(*id))
 }

@@ -8,7 +8,6 @@ use crate::disk::files;
 use crate::host::Host;
 use crate::ops::volumes::pressure::pressures;
 use crate::ops::{Context, ErrorCode, OpError};
-
 use crate::present::status::prometheus::{MetricsSubject, metrics};
 
 /// Replaces the file atomically, so that the collector never reads a part of it.
@@ -29,7 +28,7 @@ pub(crate) fn write_metrics(context: &Context, host: &Host, report: &StatusRepor
     };
     let text = metrics(&report.status, &subject);
     // The collector runs as another user.
-    files::replace(&absolute, text.as_bytes(), 0o644).map_err(|error| {
+    files::replace_atomically(&absolute, text.as_bytes(), 0o644).map_err(|error| {
         OpError::failed(format!("cannot write {}", path.display()))
             .code(ErrorCode::FileUnwritable)
             .because(&error)

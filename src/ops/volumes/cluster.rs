@@ -5,7 +5,6 @@ use crate::observe::cluster::BrokerVolume;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, OpError};
 
-/// The log dirs of a cluster.
 pub(crate) struct ClusterVolumes {
     /// The log dirs that brokers reported: offline ones first, then the fullest.
     pub(crate) dirs: Vec<BrokerVolume>,
@@ -18,10 +17,11 @@ impl ClusterVolumes {
     pub(crate) fn read(context: &Context) -> Result<Self, OpError> {
         let live = BlockingClient::new(context)?;
         let client = &live.client;
-        let answers = live.run(async {
+        let answers = live.block_on(async {
+            // This request for no topics tells the client which brokers there are.
             client.metadata(Some(&[])).await?;
             let mut answers = Vec::new();
-            for broker in client.brokers() {
+            for broker in client.broker_ids() {
                 answers.push((broker, client.log_dirs(broker).await));
             }
             Ok::<_, ClientError>(answers)

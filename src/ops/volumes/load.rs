@@ -1,12 +1,12 @@
 //! Lists the replicas of each volume, with the sizes and times of their segments.
 //!
 //! The result is a `VolumeLoad`, from which krescue projects when the volume will be full. A volume is *served* if a
-//! running broker uses it. *Returning* bytes are those that Kafka will free by itself, such as a new `.deleted` file.
+//! running broker uses it. *Self-freeing* bytes are those that Kafka will free by itself, as in a new `.deleted` file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskEntryKind, DiskError, FileStat, ListedEntry, RealStorage, Storage, Volume, pool_of};
+use crate::disk::{DiskEntryKind, DiskError, FileStat, ListedEntry, RealStorage, Storage, Volume, pool_id_of};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
 use crate::host::Host;
 use crate::log::UsageKind;
@@ -15,12 +15,13 @@ use crate::plan::volumes::{
 };
 use crate::terms::{Order, Timestamp, TopicPartition};
 
-pub(crate) use crate::engine::volumes::space_of;
+pub(crate) use crate::engine::volumes::volume_space_facts;
 
 /// Kafka writes its high watermarks this often by default, in ms.
 const CHECKPOINT_MS: i64 = 5_000;
-/// A deleted or temporary file that has not changed for this many ms is not returning: Kafka would have removed it.
-const FORGOTTEN_MS: i64 = 660_000;
+/// A deleted or temporary file counts as self-freeing until it has been unchanged for this many ms (11 minutes). By
+/// default, Kafka removes such a file after one minute.
+const MAX_DELETE_DELAY_MS: i64 = 660_000;
 
 /// What is needed to read the size of a partition dir again.
 struct ReplicaDir {
@@ -47,12 +48,12 @@ impl ListedVolume {
             }
         }
         let broker_state = &host.broker_state;
-        let of = |dirs: Vec<PathBuf>| {
+        let list_volume = |dirs: Vec<PathBuf>| {
             let load = VolumeLoad {
                 is_served: !broker_state.is_down() && dirs.iter().any(|dir| !broker_state.is_offline(dir)),
                 quota,
                 replicas: Some(Vec::new()),
-                ..VolumeLoad::new(dirs.clone(), space_of(dirs.first()?)?, now)
+                ..VolumeLoad::new(dirs.clone(), volume_space_facts(dirs.first()?)?, now)
             };
             let mut volume = Self { load, dirs: Vec::new() };
             if dirs.iter().any(|dir| volume.add_dir(host.disk(), dir).is_err()) {
@@ -60,19 +61,20 @@ impl ListedVolume {
             }
             Some(volume)
         };
-        by_volume.into_values().filter_map(of).collect()
+        by_volume.into_values().filter_map(list_volume).collect()
     }
 
     fn add_dir(&mut self, disk: &dyn Storage, dir: &Path) -> Result<(), DiskError> {
         let device = disk.stat(dir)?.device;
-        let is_here = |listed: &ListedEntry| {
+        // A subvolume of btrfs or a dataset of ZFS has its own device, but shares the free space of its pool.
+        let is_dir_on_volume = |listed: &ListedEntry| {
             listed.stat.kind == DiskEntryKind::Dir
-                && (listed.stat.device == device || pool_of(&dir.join(&listed.name)) == pool_of(dir))
+                && (listed.stat.device == device || pool_id_of(&dir.join(&listed.name)) == pool_id_of(dir))
         };
         let entries = disk.list(dir)?;
         let checkpoint = entries.iter().find(|file| !self.load.is_served && file.name == HIGH_WATERMARK_CHECKPOINT);
         let checkpoint = checkpoint.map(|file| modified(&file.stat));
-        for entry in entries.into_iter().filter(is_here) {
+        for entry in entries.into_iter().filter(is_dir_on_volume) {
             let name = DirName::parse(&entry.name);
             let path = dir.join(&entry.name);
             let kind = UsageKind::of_dir(&name);
@@ -87,14 +89,14 @@ impl ListedVolume {
                 listed => listed?,
             };
             let partition = if kind == UsageKind::Metadata { None } else { partition };
-            let mut place = ReplicaDir { kind, stat: entry.stat, active: None, partition };
+            let mut replica_dir = ReplicaDir { kind, stat: entry.stat, active: None, partition };
             let mut replica = ReplicaLoad::new(path, cause);
-            place.count(&mut replica, &files, self.load.now);
+            replica_dir.measure(&mut replica, &files, self.load.now);
             if let Some(checkpoint) = checkpoint {
                 date_before_repairs(&mut replica, checkpoint);
             }
             self.load.replicas.get_or_insert_default().push(replica);
-            self.dirs.push(place);
+            self.dirs.push(replica_dir);
         }
         Ok(())
     }
@@ -108,21 +110,24 @@ impl ListedVolume {
     /// Reads the sizes and the free space again. A dir is listed only if its entries have changed.
     pub(super) fn refresh(&mut self, now: Timestamp) {
         for (dir, replica) in self.dirs.iter_mut().zip(self.load.replicas_mut()) {
+            // A replica whose dir was deleted is measured as empty.
             if dir.refresh(replica, now).is_err_and(|error| error.is_not_found()) && !replica.path.exists() {
-                dir.count(replica, &[], now);
+                dir.measure(replica, &[], now);
             }
         }
-        self.load.space = self.load.dirs.first().and_then(|dir| space_of(dir)).unwrap_or(self.load.space);
+        self.load.space = self.load.dirs.first().and_then(|dir| volume_space_facts(dir)).unwrap_or(self.load.space);
         self.load.now = now;
     }
 }
 
 impl ReplicaDir {
     /// Sets the sizes and the times of `replica` from its `files`. The bytes are split into live and stale ones, and
-    /// `begun` is when the oldest segment was started, if a file shows that.
-    fn count(&mut self, replica: &mut ReplicaLoad, files: &[ListedEntry], now: Timestamp) {
-        (replica.bytes, replica.stale_bytes, replica.returning) = (0, 0, 0);
-        let is_recent = |stat: &FileStat| now.0.saturating_sub(stat.changed_ns / 1_000_000) < FORGOTTEN_MS;
+    /// `begun_at` is when the oldest segment was started, if a file shows that.
+    fn measure(&mut self, replica: &mut ReplicaLoad, files: &[ListedEntry], now: Timestamp) {
+        replica.bytes = 0;
+        replica.stale_bytes = 0;
+        replica.self_freeing = 0;
+        let is_recent = |stat: &FileStat| now.0.saturating_sub(stat.changed_ns / 1_000_000) < MAX_DELETE_DELAY_MS;
         let mut logs = Vec::new();
         let mut starts = Vec::new();
         for file in files {
@@ -134,7 +139,7 @@ impl ReplicaDir {
                 _ if kind == self.kind => replica.bytes += stat.allocated,
                 _ => replica.stale_bytes += stat.allocated,
             }
-            replica.returning += match kind {
+            replica.self_freeing += match kind {
                 UsageKind::DeleteDirs if is_recent(&self.stat) => stat.allocated,
                 UsageKind::DeletedFiles | UsageKind::CleanedFiles if is_recent(stat) => stat.allocated,
                 _ if name.is_log() => preallocated(stat),
@@ -150,13 +155,15 @@ impl ReplicaDir {
                 _ => {}
             }
         }
-        logs.order_by_key(|log| log.0);
+        logs.order_by_key(|(base_offset, _)| *base_offset);
         self.active = logs.last().map(|(_, file)| (file.name.clone(), file.stat));
-        logs.retain(|_| self.partition.is_some());
-        replica.segments = logs.iter().map(|(base_offset, file)| segment(*base_offset, &file.stat)).collect();
-        replica.begun = replica.segments.first().and_then(|first| {
-            let own = starts.iter().filter(|start| start.0.is_none_or(|offset| offset == first.base_offset));
-            own.map(|start| start.1).filter(|at| *at < first.written_at).max()
+        if self.partition.is_none() {
+            logs.clear();
+        }
+        replica.segments = logs.iter().map(|(base_offset, file)| segment_times(*base_offset, &file.stat)).collect();
+        replica.begun_at = replica.segments.first().and_then(|first| {
+            let of_first = starts.iter().filter(|(offset, _)| offset.is_none_or(|offset| offset == first.base_offset));
+            of_first.map(|(_, at)| *at).filter(|at| *at < first.written_at).max()
         });
     }
 
@@ -168,13 +175,13 @@ impl ReplicaDir {
         if stat.mtime_ns != self.stat.mtime_ns || replica.stale_bytes > 0 {
             self.stat = stat;
             let files = RealStorage.list(&replica.path)?;
-            self.count(replica, &files, now);
-        } else if let Some((name, known)) = &mut self.active {
-            let old = std::mem::replace(known, RealStorage.stat(&replica.path.join(name))?);
-            replica.bytes = (replica.bytes + known.allocated).saturating_sub(old.allocated);
-            replica.returning = (replica.returning + preallocated(known)).saturating_sub(preallocated(&old));
+            self.measure(replica, &files, now);
+        } else if let Some((name, active)) = &mut self.active {
+            let old = std::mem::replace(active, RealStorage.stat(&replica.path.join(name))?);
+            replica.bytes = (replica.bytes + active.allocated).saturating_sub(old.allocated);
+            replica.self_freeing = (replica.self_freeing + preallocated(active)).saturating_sub(preallocated(&old));
             if let Some(last) = replica.segments.last_mut() {
-                *last = segment(last.base_offset, known);
+                *last = segment_times(last.base_offset, active);
             }
         }
         Ok(())
@@ -186,9 +193,10 @@ impl ReplicaDir {
 fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
     // The stop was up to `CHECKPOINT_MS` after the checkpoint. That margin is added only if the replica was written for
     // at least `MIN_WRITING_MS`, because it would distort the rate of a shorter history.
-    let oldest = replica.begun.or(replica.segments.first().map(|segment| segment.written_at));
+    let oldest = replica.begun_at.or(replica.segments.first().map(|segment| segment.written_at));
     let has_rate = oldest.is_some_and(|oldest| oldest.0.saturating_add_unsigned(MIN_WRITING_MS) <= checkpoint.0);
     let stop = Timestamp(checkpoint.0.saturating_add(if has_rate { CHECKPOINT_MS } else { 0 }));
+    // The time stays if the segment before is newer than the stop too, so that the two remain in order.
     let mut newest = replica.segments.iter_mut().rev().filter(|segment| segment.bytes > 0);
     if let Some(last) = newest.next()
         && newest.next().is_none_or(|previous| previous.written_at <= stop)
@@ -197,6 +205,7 @@ fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
     }
 }
 
+/// Returns the bytes that are allocated beyond the end of a file, less `MIN_PREALLOCATED` for block rounding.
 fn preallocated(stat: &FileStat) -> u64 {
     stat.allocated.saturating_sub(stat.len.saturating_add(MIN_PREALLOCATED))
 }
@@ -206,6 +215,6 @@ fn modified(stat: &FileStat) -> Timestamp {
 }
 
 /// With `log.preallocate`, a segment is longer than what was written to it.
-fn segment(base_offset: i64, stat: &FileStat) -> SegmentTimes {
+fn segment_times(base_offset: i64, stat: &FileStat) -> SegmentTimes {
     SegmentTimes { base_offset, bytes: stat.len.min(stat.allocated), written_at: modified(stat) }
 }

@@ -1,6 +1,6 @@
 //! Reads the state of each log dir's volume from the file system, the kernel log and the broker's `server.log`.
 //!
-//! `krescue volumes` and the dashboard show that state first. A `Walk` then counts what fills the log dirs, which takes
+//! `krescue volumes` and the dashboard show that state first. A `UsageWalk` then counts what fills the log dirs, which takes
 //! one `stat` for each file.
 
 use std::collections::BTreeMap;
@@ -8,18 +8,18 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::disk::{Storage, ext_bytes};
-use crate::engine::{SurveyEvent, keep_volume_samples, survey, volume_facts, volume_samples};
+use crate::disk::{Storage, ext_file_system_bytes};
+use crate::engine::{UsageEvent, measure_log_dirs, save_volume_samples, volume_facts, volume_samples};
 use crate::host::disk_errors::DiskErrors;
-use crate::host::{Host, broken_dir};
+use crate::host::{Host, dir_and_error};
 use crate::metadata::MetadataImage;
 use crate::observe::server_log::{DirFailure, FileTail, LineTime, LoggedStartups, ServerLogReader, dir_failures};
-use crate::observe::{DeviceErrors, log_file_of};
+use crate::observe::{DeviceErrors, server_log_or_stdout_of};
 use crate::ops::Context;
 use crate::ops::startup::probe::process_start;
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts, VolumeReport, VolumeRow};
 use crate::plan::{CORDONED_LOG_DIRS, is_cordoned};
-use crate::settings::is_writable;
+use crate::settings::can_create_files_in;
 use crate::terms::{Order, Timestamp};
 
 /// `resize2fs` leaves out a last block group that is too small for its own tables, so less than this gains nothing.
@@ -28,25 +28,25 @@ const MIN_GROWTH_BYTES: u64 = 16 << 20;
 /// Inspects the volumes of all log dirs, including those that cannot be listed. The files in them are not counted yet.
 /// `log` is the `server.log` that the operator named. The second result says why it could not be used.
 pub(crate) fn inspect_volumes_and_log(host: &Host, log: Option<&Path>) -> (Vec<VolumeFacts>, Option<String>) {
-    let mut known = FailureLog::default();
-    known.read(host, log);
-    known.finish();
+    let mut failure_log = FailureLog::default();
+    failure_log.read(host, log);
+    failure_log.finish();
     let problem = log.and_then(|path| {
-        let cause = match &known.open {
+        let cause = match &failure_log.open {
             None => FileTail::open(path).err()?.to_string(),
-            Some(open) if open.reader.is_foreign() => "no line has a timestamp and a log level".to_owned(),
-            Some(open) => open.reader.problem()?,
+            Some(open) if open.reader.has_only_unparsed_lines() => "no line has a timestamp and a log level".to_owned(),
+            Some(open) => open.reader.input_problem()?,
         };
         Some(format!("krescue cannot use the server log {}: {cause}.", path.display()))
     });
-    (with_failures(host, &known.failures()), problem)
+    (volumes_with_problems(host, &failure_log.failures()), problem)
 }
 
 /// Inspects the volumes again, reading only the new lines of `server.log`.
-pub(crate) fn reinspect_volumes(host: &Host, known: &mut FailureLog) -> Vec<VolumeFacts> {
-    known.read(host, None);
-    let volumes = with_failures(host, &known.failures());
-    log_new_problems(&volumes, &mut known.logged_problems);
+pub(crate) fn reinspect_volumes(host: &Host, failure_log: &mut FailureLog) -> Vec<VolumeFacts> {
+    failure_log.read(host, None);
+    let volumes = volumes_with_problems(host, &failure_log.failures());
+    log_new_problems(&volumes, &mut failure_log.logged_problems);
     volumes
 }
 
@@ -75,48 +75,49 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
 
 /// Returns the facts of each log dir's volume in the order of `log.dirs`, with its problems: offline, I/O errors,
 /// cordoned or missing. `failures` are the log dirs that the server log reports as failed, each with its time.
-pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
+pub(crate) fn volumes_with_problems(host: &Host, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
     let errors = DiskErrors::read();
-    let cordoned = cordoned(host, host.topics().image.as_deref(), &host.log_dirs);
+    let cordoned = cordoned_dirs(host, host.topics().image.as_deref(), &host.log_dirs);
     let mut facts = volume_facts(&host.log_dirs);
     // The log ends with the failures of the previous process until the new one has written to it.
-    let began = process_start(host);
-    for of_dir in &mut facts {
-        let dir = &of_dir.dir;
+    let process_began = process_start(host);
+    for volume in &mut facts {
+        let dir = &volume.dir;
         let failure = failures.iter().find(|(failure, _)| Path::new(&failure.dir) == dir);
-        if failure.is_some_and(|(_, since)| Some(*since) >= began) || host.broker_state.is_offline(dir) {
-            of_dir.problems.push(DirProblem::Offline {
+        if failure.is_some_and(|(_, since)| Some(*since) >= process_began) || host.broker_state.is_offline(dir) {
+            volume.problems.push(DirProblem::Offline {
                 since: failure.map(|(_, since)| *since),
                 cause: failure.and_then(|(failure, _)| failure.cause.clone()),
             });
         }
-        if let Some(DeviceErrors { count, last }) = errors.of(dir) {
-            of_dir.problems.push(DirProblem::Failing { errors: count, last });
+        if let Some(DeviceErrors { count, last_message: last }) = errors.on_device_of(dir) {
+            volume.problems.push(DirProblem::Failing { errors: count, last });
         }
         if cordoned.contains(dir) {
-            of_dir.problems.push(DirProblem::Cordoned);
+            volume.problems.push(DirProblem::Cordoned);
         }
     }
-    for error in host.broken.iter() {
-        let (dir, cause) = broken_dir(error);
+    for error in host.log_dir_errors.iter() {
+        let (dir, cause) = dir_and_error(error);
         let dirs = [dir.unwrap_or_default()];
         facts.extend(volume_facts(&dirs).into_iter().map(|mut facts| {
             facts.problems.push(DirProblem::Missing { cause: cause.clone() });
+            // A missing dir has nothing left to count.
             facts.usage.is_whole = true;
             facts
         }));
     }
-    let order = &host.candidate.broker.log_dirs.value;
-    facts.order_by_key(|facts| order.iter().position(|dir| *dir == facts.dir));
+    let configured_dirs = &host.candidate.broker.log_dirs.value;
+    facts.order_by_key(|facts| configured_dirs.iter().position(|dir| *dir == facts.dir));
     facts
 }
 
 /// Returns the usage samples of earlier runs, and stores a new one if the state dir is writable.
-fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<UsedSample> {
+fn update_samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<UsedSample> {
     let Some(state_dir) = context.state_path() else {
         return Vec::new();
     };
-    let known = volume_samples(state_dir);
+    let earlier = volume_samples(state_dir);
     let mut new: BTreeMap<&str, UsedSample> = BTreeMap::new();
     for facts in facts {
         if let (Some(volume), Some(space)) = (&facts.volume, facts.space) {
@@ -124,15 +125,15 @@ fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<Used
         }
     }
     let new: Vec<UsedSample> = new.into_values().collect();
-    if !context.now_given && context.forbidden().is_none() && is_writable(state_dir) {
+    if !context.is_now_given && context.read_only_reason().is_none() && can_create_files_in(state_dir) {
         // If this fails, the next run estimates the growth from file times instead.
-        let _ = keep_volume_samples(state_dir, &known, &new);
+        let _ = save_volume_samples(state_dir, &earlier, &new);
     }
-    known
+    earlier
 }
 
 /// Returns those of `dirs` that `cordoned.log.dirs` covers.
-pub(crate) fn cordoned(host: &Host, image: Option<&MetadataImage>, dirs: &[PathBuf]) -> Vec<PathBuf> {
+pub(crate) fn cordoned_dirs(host: &Host, image: Option<&MetadataImage>, dirs: &[PathBuf]) -> Vec<PathBuf> {
     let key = CORDONED_LOG_DIRS;
     let broker = &host.candidate.broker;
     let id = broker.node_id.as_ref().map(|id| id.value).or(host.identity.node_id);
@@ -162,7 +163,7 @@ impl FailureLog {
     /// Reads the new lines of `log`, or else of the running broker's `server.log`.
     fn read(&mut self, host: &Host, log: Option<&Path>) {
         let pid = host.broker_state.pid().or(host.candidate.pid);
-        let own = || log_file_of(Path::new("/proc"), pid?).ok().flatten();
+        let own = || server_log_or_stdout_of(Path::new("/proc"), pid?).ok().flatten();
         let Some(path) = log.map(Path::to_owned).or_else(own) else {
             self.open = None;
             return;
@@ -179,14 +180,14 @@ impl FailureLog {
         let mut buffer = Vec::new();
         while open.tail.read(&mut buffer).is_ok() && !buffer.is_empty() {
             let startups = &mut open.startups;
-            open.reader.feed(&buffer, |event| startups.take(event));
+            open.reader.feed(&buffer, |event| startups.add_event(event));
         }
     }
 
     /// Parses a last line that has no newline. Nothing can be read afterwards.
     fn finish(&mut self) {
         if let Some(OpenLog { reader, startups, .. }) = &mut self.open {
-            reader.finish(|event| startups.take(event));
+            reader.finish(|event| startups.add_event(event));
         }
     }
 
@@ -196,7 +197,9 @@ impl FailureLog {
             return Vec::new();
         };
         let last = open.reader.last_time();
-        let zone = last.zip(open.tail.written_at().ok()).map_or(0, |(last, written)| LineTime::zone_of(last, written));
+        let zone = last
+            .zip(open.tail.modified_ms().ok())
+            .map_or(0, |(last, written)| LineTime::utc_offset_from_mtime(last, written));
         let with_time = |failure: DirFailure| {
             let at = Timestamp(failure.at.0.saturating_sub(zone));
             (failure, at)
@@ -206,7 +209,7 @@ impl FailureLog {
 }
 
 /// The usage that a walk has counted so far.
-pub(crate) struct Walk {
+pub(crate) struct UsageWalk {
     pub(crate) facts: Vec<VolumeFacts>,
     /// The usage that earlier runs stored, for the growth rate.
     pub(crate) samples: Vec<UsedSample>,
@@ -217,10 +220,10 @@ pub(crate) struct Walk {
     pub(crate) total: u64,
 }
 
-impl Walk {
+impl UsageWalk {
     /// Prepares a walk over the log dirs of `facts`, and stores a sample of their current usage.
     pub(crate) fn new(context: &Context, facts: Vec<VolumeFacts>) -> Self {
-        Self { samples: samples(context, &facts, context.now), facts, at: context.now, done: 0, total: 0 }
+        Self { samples: update_samples(context, &facts, context.now), facts, at: context.now, done: 0, total: 0 }
     }
 
     /// Counts all files. `progress` is called after each dir, and can stop the walk.
@@ -228,7 +231,7 @@ impl Walk {
         let listable = self.facts.iter().filter(|facts| !facts.is_missing());
         let dirs: Vec<PathBuf> = listable.map(|facts| facts.dir.clone()).collect();
         let stop = AtomicBool::new(false);
-        survey(disk, &dirs, self.at, &stop, |index, event| {
+        measure_log_dirs(disk, &dirs, self.at, &stop, |index, event| {
             self.add(dirs.get(index), event);
             if progress(self).is_break() {
                 stop.store(true, Ordering::Relaxed);
@@ -240,17 +243,17 @@ impl Walk {
         }
     }
 
-    fn add(&mut self, dir: Option<&PathBuf>, event: SurveyEvent) {
+    fn add(&mut self, dir: Option<&PathBuf>, event: UsageEvent) {
         let Some(facts) = self.facts.iter_mut().find(|facts| Some(&facts.dir) == dir) else {
             return;
         };
         match event {
-            SurveyEvent::Begun { usage, logs } => {
-                self.total += logs as u64;
+            UsageEvent::Listed { usage, sub_dir_count } => {
+                self.total += sub_dir_count as u64;
                 facts.usage = usage;
             }
-            SurveyEvent::Failed(cause) => facts.problems.push(DirProblem::Missing { cause }),
-            SurveyEvent::Log(usage) => {
+            UsageEvent::Failed(cause) => facts.problems.push(DirProblem::Missing { cause }),
+            UsageEvent::Measured(usage) => {
                 self.done += 1;
                 facts.usage.logs.push(*usage);
             }
@@ -264,14 +267,14 @@ impl Walk {
 }
 
 /// Returns the bytes by which the file system of `row` can grow, if it is certain that it can.
-pub(crate) fn growable(row: &VolumeRow) -> Option<u64> {
+pub(crate) fn growable_bytes(row: &VolumeRow) -> Option<u64> {
     let facts = &row.facts;
     let source = facts.source.as_ref();
-    match source.and_then(|source| ext_bytes(source.as_ref(), &facts.dir)) {
-        Some(bytes) => {
-            let beyond = facts.device_bytes?.checked_sub(bytes)?;
-            (beyond >= MIN_GROWTH_BYTES).then_some(beyond)
+    match source.and_then(|source| ext_file_system_bytes(source.as_ref(), &facts.dir)) {
+        Some(file_system_bytes) => {
+            let unused_bytes = facts.device_bytes?.checked_sub(file_system_bytes)?;
+            (unused_bytes >= MIN_GROWTH_BYTES).then_some(unused_bytes)
         }
-        None => VolumeReport::growable(row),
+        None => VolumeReport::growable_bytes(row),
     }
 }

@@ -69,7 +69,6 @@ pub struct AdminChange {
 }
 
 impl AdminChange {
-    /// Returns a change that deletes nothing.
     pub(crate) fn lossless(cluster_id: Option<String>, act: AdminAction) -> Self {
         Self {
             schema: 1,
@@ -90,13 +89,13 @@ impl AdminChange {
     /// Returns the SHA-256 of the plan, in lower-case hex.
     pub fn hash(&self) -> String {
         // The plan holds only strings and numbers, so serialization cannot fail.
-        let bytes = serde_json::to_vec(self).unwrap_or_default();
-        sha256(&bytes)
+        sha256(&serde_json::to_vec(self).unwrap_or_default())
     }
 
     /// Returns the risk class, which decides how the plan is confirmed.
     pub fn class(&self) -> Class {
-        // Records that a mirror may not have copied may have no other copy.
+        // Records that a mirror may not have copied may have no other copy. `made_anew` marks an undo whose topic was
+        // deleted and created again since.
         if !self.mirrors.is_empty() || self.made_anew {
             return Class::C;
         }
@@ -162,7 +161,7 @@ impl AdminChange {
     }
 
     /// Returns the name of the changed object, as used in the confirmation.
-    pub(crate) fn object(&self) -> String {
+    pub(crate) fn object_name(&self) -> String {
         match &self.act {
             AdminAction::TopicConfigs { topic, .. } => topic.clone(),
             AdminAction::DeleteRecords { partition, .. }
@@ -207,7 +206,6 @@ impl AdminChange {
         }
     }
 
-    /// Returns a one-line description of the action.
     pub(crate) fn description(&self) -> String {
         match &self.act {
             AdminAction::TopicConfigs { topic, changes } => {
@@ -301,12 +299,12 @@ impl AdminChange {
 
     /// Checks whether the plan sets only a size limit, perhaps with `segment.bytes`, that does not empty the topic.
     pub(crate) fn limits_size(&self) -> bool {
+        let AdminAction::TopicConfigs { changes, .. } = &self.act else { return false };
         let is_limit = |change: &KeyChange| {
             matches!(change.key.as_str(), "retention.bytes" | "local.retention.bytes")
                 && change.value.iter().any(|text| text.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
         };
-        matches!(&self.act, AdminAction::TopicConfigs { changes, .. }
-            if changes.iter().any(is_limit) && changes.iter().all(|change| is_limit(change) || change.key == "segment.bytes"))
+        changes.iter().any(is_limit) && changes.iter().all(|change| is_limit(change) || change.key == "segment.bytes")
     }
 
     /// Checks whether the plan sets a limit so low that it is meant to empty the topic.
@@ -333,7 +331,6 @@ impl AdminChange {
         }
     }
 
-    /// Returns the request that makes this change permanent.
     pub(crate) fn keep_request(&self) -> Option<AdminRequest> {
         match &self.act {
             AdminAction::TopicConfigs { topic, .. } => Some(AdminRequest::KeepConfigs(topic.clone())),
@@ -343,11 +340,12 @@ impl AdminChange {
     }
 
     /// Checks whether the plan is known to be for another cluster than `cluster_id`.
-    pub(crate) fn is_for_another(&self, cluster_id: Option<&str>) -> bool {
+    pub(crate) fn is_for_other_cluster(&self, cluster_id: Option<&str>) -> bool {
         (self.cluster_id.as_deref().zip(cluster_id)).is_some_and(|(own, other)| own != other)
     }
 }
 
+// With `remote = "Self"`, serde derives plain functions. These impls wrap them, so that loading sets `deletes_later`.
 impl Serialize for AdminChange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         Self::serialize(self, serializer)
@@ -499,25 +497,21 @@ fn key_text(change: &KeyChange) -> String {
     }
 }
 
+/// Returns the options of `kafka-configs.sh` that make these changes.
 fn config_flags(changes: &[KeyChange]) -> String {
-    let added: Vec<_> = changes
-        .iter()
-        .filter_map(|change| {
-            let value = change.value.as_ref()?;
-            let value = if value.contains(',') { format!("[{value}]") } else { value.clone() };
-            Some(format!("{}={value}", change.key))
-        })
-        .collect();
-    let removed = changes.iter().filter(|change| change.value.is_none());
-    let removed: Vec<_> = removed.map(|change| change.key.clone()).collect();
-    let mut flags = String::new();
-    if !added.is_empty() {
-        flags = format!(" --add-config {}", shell::quote(added.join(",")));
+    let mut added = Vec::new();
+    let mut removed = Vec::new();
+    for KeyChange { key, value, .. } in changes {
+        match value {
+            Some(list) if list.contains(',') => added.push(format!("{key}=[{list}]")),
+            Some(value) => added.push(format!("{key}={value}")),
+            None => removed.push(key.as_str()),
+        }
     }
-    if !removed.is_empty() {
-        flags = format!("{flags} --delete-config {}", shell::quote(removed.join(",")));
-    }
-    flags
+    let flag = |name: &str, list: String| format!(" {name} {}", shell::quote(list));
+    let add = if added.is_empty() { String::new() } else { flag("--add-config", added.join(",")) };
+    let delete = if removed.is_empty() { String::new() } else { flag("--delete-config", removed.join(",")) };
+    format!("{add}{delete}")
 }
 
 /// Returns whether a retention value is so small that nearly all data is deleted, such as 0 bytes or 1 ms.
@@ -537,7 +531,7 @@ fn raises_limit(change: &KeyChange) -> bool {
         let number: i64 = text?.trim().parse().ok()?;
         Some(u64::try_from(number).unwrap_or(u64::MAX))
     };
-    let old = change.before.as_ref().or(change.in_force.as_ref().map(|active| &active.0));
+    let old = change.before.as_ref().or(change.in_force.as_ref().map(|(value, _)| value));
     matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
         && limit(old).zip(limit(change.value.as_ref())).is_some_and(|(old, new)| new > old)
 }
@@ -656,7 +650,6 @@ pub struct TransactionAbort {
     pub producer_epoch: ProducerEpoch,
 }
 
-/// Returns the command that plans the abort of a transaction.
 pub(crate) fn abort_command(partition: &TopicPartition, start_offset: Offset) -> CommandLine {
     AdminRequest::AbortTransaction { partition: partition.clone(), start_offset }.command_line()
 }
@@ -720,7 +713,7 @@ mod tests {
             ..configs("", None, None, 0)
         };
         let all = quota(None, Some(1));
-        assert_eq!((all.class(), all.object().as_str()), (Class::B, "all clients"));
+        assert_eq!((all.class(), all.object_name().as_str()), (Class::B, "all clients"));
         assert_eq!(quota(Some("loud"), Some(1)).class(), Class::A);
         assert_eq!(quota(None, None).class(), Class::A);
     }

@@ -65,7 +65,7 @@ pub struct FreeingProgress {
 
 impl FreeingProgress {
     /// Returns the time by which every broker has run a retention pass and unlinked the files, if known.
-    pub(crate) fn due(&self) -> Option<Timestamp> {
+    pub(crate) fn due_at(&self) -> Option<Timestamp> {
         let ms = self.every_ms?.saturating_add(self.delay_ms?);
         let ms = ms.saturating_add(GRACE_MS);
         Some(Timestamp(self.since.0.saturating_add_unsigned(ms)))
@@ -73,15 +73,15 @@ impl FreeingProgress {
 
     /// Returns whether every broker has freed the estimated maximum.
     pub(crate) fn is_all_freed(&self) -> bool {
-        let enough = |of: &BrokerFreed| of.freed() >= self.promised;
-        self.promised.is_some() && !self.brokers.is_empty() && self.brokers.iter().all(enough)
+        let is_done = |broker: &BrokerFreed| broker.freed() >= self.promised;
+        self.promised.is_some() && !self.brokers.is_empty() && self.brokers.iter().all(is_done)
     }
 
     /// Returns whether to stop waiting: everything is freed, or the due time has passed. Without a due time, the wait
     /// ends after [`FALLBACK_TIMEOUT_MS`].
     pub(crate) fn is_over(&self) -> bool {
         let fallback_deadline = self.since.0.saturating_add_unsigned(FALLBACK_TIMEOUT_MS);
-        let is_due = self.at >= self.due().unwrap_or(Timestamp(fallback_deadline));
+        let is_due = self.at >= self.due_at().unwrap_or(Timestamp(fallback_deadline));
         self.brokers.is_empty() || is_due || self.is_all_freed()
     }
 }
@@ -90,17 +90,13 @@ impl FreeingProgress {
 pub(crate) fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Vec<BrokerFreed> {
     let mut brokers: BTreeMap<i32, BrokerFreed> = BTreeMap::new();
     let now: BTreeMap<_, _> = now.iter().rev().map(|replica| ((replica.broker, &replica.partition), replica)).collect();
-    for before in before {
-        let found = now.get(&(before.broker, &before.partition)).copied();
-        let sum = brokers.entry(before.broker).or_insert(BrokerFreed {
-            broker: before.broker,
-            before: 0,
-            now: Some(0),
-            records: 0,
-        });
-        sum.before = sum.before.saturating_add(before.bytes);
-        sum.now = sum.now.zip(found).map(|(sum, now)| sum + now.bytes);
-        if let (Some(old_start), Some(new_start)) = (before.log_start, found.and_then(|now| now.log_start)) {
+    for old in before {
+        let broker = old.broker;
+        let new = now.get(&(broker, &old.partition)).copied();
+        let sum = brokers.entry(broker).or_insert(BrokerFreed { broker, before: 0, now: Some(0), records: 0 });
+        sum.before = sum.before.saturating_add(old.bytes);
+        sum.now = sum.now.zip(new).map(|(bytes, new)| bytes + new.bytes);
+        if let (Some(old_start), Some(new_start)) = (old.log_start, new.and_then(|new| new.log_start)) {
             sum.records += u64::try_from(new_start.0.saturating_sub(old_start.0)).unwrap_or(0);
         }
     }
@@ -110,7 +106,7 @@ pub(crate) fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Ve
 impl AdminChange {
     /// Returns the topic whose segments the next retention pass deletes because of this plan, with the partition if
     /// only one is affected. Returns `None` if the plan deletes no segments.
-    pub(crate) fn frees(&self) -> Option<(&str, Option<i32>)> {
+    pub(crate) fn shrunk_logs(&self) -> Option<(&str, Option<i32>)> {
         match &self.act {
             AdminAction::TopicConfigs { topic, .. } if !self.deletes_nothing_now() => Some((topic.as_str(), None)),
             AdminAction::DeleteRecords { partition, .. } => Some((partition.topic.as_str(), Some(partition.partition))),
@@ -122,15 +118,12 @@ impl AdminChange {
 impl AdminAction {
     /// Returns the longest wait for the log cleaner in ms, if the action sets only a short `max.compaction.lag.ms`.
     pub(crate) fn cleaner_wait_ms(&self) -> Option<u64> {
-        let Self::TopicConfigs { changes, .. } = self else {
-            return None;
-        };
-        let [change] = changes.as_slice() else {
-            return None;
-        };
+        let Self::TopicConfigs { changes, .. } = self else { return None };
+        let [change] = changes.as_slice() else { return None };
         if change.key != "max.compaction.lag.ms" {
             return None;
         }
+        // The wait is the lag plus the cleaner's backoff.
         let wait = cleaner_wait_ms(change.value.as_ref()?.trim().parse().ok()?);
         // A longer lag is a lasting setting, whose effect is not worth waiting for.
         (wait <= FALLBACK_TIMEOUT_MS).then_some(wait)
@@ -194,11 +187,17 @@ impl BrokerResult {
     }
 }
 
-/// Remembers when each broker's logs were seen to shrink, to tell when the files are gone. Each entry has a time and
-/// the total bytes that were deleted by then.
+/// Remembers when each broker's logs were seen to shrink, to tell when the files are gone.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct DeletionTimes {
-    by_broker: BTreeMap<i32, Vec<(Timestamp, u64)>>,
+    by_broker: BTreeMap<i32, Vec<Shrinkage>>,
+}
+
+/// The total bytes that a broker had deleted by a time.
+#[derive(Debug, Clone, Copy)]
+struct Shrinkage {
+    at: Timestamp,
+    bytes: u64,
 }
 
 impl DeletionTimes {
@@ -210,49 +209,46 @@ impl DeletionTimes {
         sample: &FreeingProgress,
         cluster: &BTreeMap<i32, Option<NothingFreed>>,
     ) -> Vec<BrokerResult> {
-        let unmeasured = cluster.iter().map(|(&broker, reason)| {
-            let reason = reason.unwrap_or(NothingFreed::NoAnswer);
-            (broker, BrokerResult::unmeasured(broker, reason))
-        });
-        let mut results: BTreeMap<i32, BrokerResult> = unmeasured.collect();
-        for of in &sample.brokers {
-            let mut result = self.measured(sample, of);
-            let obstacle = cluster.get(&of.broker).copied().flatten();
+        let mut results = BTreeMap::new();
+        for (&broker, reason) in cluster {
+            results.insert(broker, BrokerResult::unmeasured(broker, reason.unwrap_or(NothingFreed::NoAnswer)));
+        }
+        for sizes in &sample.brokers {
+            let mut result = self.record_broker(sample, sizes);
+            let obstacle = cluster.get(&sizes.broker).copied().flatten();
             result.reason = result.reason.map(|reason| obstacle.unwrap_or(reason));
-            results.insert(of.broker, result);
+            results.insert(sizes.broker, result);
         }
         results.into_values().collect()
     }
 
     /// Records how much the broker's logs have shrunk, and splits that into freed and pending bytes. A deletion counts
     /// as freed once `file.delete.delay.ms` has passed since it was first seen.
-    fn measured(&mut self, sample: &FreeingProgress, of: &BrokerFreed) -> BrokerResult {
-        let Some(deleted) = of.freed() else {
-            return BrokerResult {
-                before: Some(of.before),
-                ..BrokerResult::unmeasured(of.broker, NothingFreed::NoAnswer)
-            };
+    fn record_broker(&mut self, sample: &FreeingProgress, sizes: &BrokerFreed) -> BrokerResult {
+        let Some(deleted) = sizes.freed() else {
+            let unanswered = BrokerResult::unmeasured(sizes.broker, NothingFreed::NoAnswer);
+            return BrokerResult { before: Some(sizes.before), ..unanswered };
         };
         let after = |at: Timestamp, ms: u64| Timestamp(at.0.saturating_add_unsigned(ms));
         let checked_by = sample.every_ms.map(|ms| after(sample.since, ms));
-        let times = self.by_broker.entry(of.broker).or_default();
-        match times.last() {
+        let history = self.by_broker.entry(sizes.broker).or_default();
+        match history.last() {
             // A first sample that comes late finds what the first retention check deleted.
-            None => times.push((sample.at.min(checked_by.unwrap_or(sample.at)), deleted)),
-            Some(&(_, known)) if deleted > known => times.push((sample.at, deleted)),
+            None => history.push(Shrinkage { at: sample.at.min(checked_by.unwrap_or(sample.at)), bytes: deleted }),
+            Some(last) if deleted > last.bytes => history.push(Shrinkage { at: sample.at, bytes: deleted }),
             Some(_) => {}
         }
-        let gone_at = |at: Timestamp| sample.delay_ms.map(|ms| after(at, ms));
-        let is_gone = |entry: &&(Timestamp, u64)| gone_at(entry.0).is_some_and(|gone| gone <= sample.at);
-        let freed = times.iter().rfind(is_gone).map_or(0, |entry| entry.1.min(deleted));
-        let last = times.iter().find(|entry| entry.1 >= deleted);
+        let unlinked_at = |entry: &Shrinkage| sample.delay_ms.map(|ms| after(entry.at, ms));
+        let last_unlinked = history.iter().rfind(|entry| unlinked_at(entry).is_some_and(|at| at <= sample.at));
+        let freed = last_unlinked.map_or(0, |entry| entry.bytes.min(deleted));
         let pending = if deleted > freed {
-            last.map(|entry| PendingBytes { bytes: deleted - freed, until: gone_at(entry.0) })
+            let last_deletion = history.iter().find(|entry| entry.bytes >= deleted);
+            last_deletion.map(|entry| PendingBytes { bytes: deleted - freed, until: unlinked_at(entry) })
         } else {
             None
         };
-        // If nothing is freed, the logs grew by more than was deleted, the check is to come, or it found no segment.
-        let reason = if of.records > 0 && of.now > Some(of.before) {
+        let has_outgrown_deletion = sizes.records > 0 && sizes.now > Some(sizes.before);
+        let reason = if has_outgrown_deletion {
             NothingFreed::Refilled
         } else if checked_by.is_none_or(|deadline| sample.at < deadline) {
             NothingFreed::CheckPending
@@ -260,12 +256,12 @@ impl DeletionTimes {
             NothingFreed::NoWholeSegment
         };
         BrokerResult {
-            broker: of.broker,
-            before: Some(of.before),
-            now: of.now,
+            broker: sizes.broker,
+            before: Some(sizes.before),
+            now: sizes.now,
             freed: Some(freed),
             pending,
-            records: Some(of.records),
+            records: Some(sizes.records),
             reason: (deleted == 0).then_some(reason),
         }
     }
@@ -306,7 +302,7 @@ mod tests {
     fn waiting_times_out_without_a_due_time() {
         let broker = BrokerFreed { broker: 1, before: 100, now: Some(100), records: 0 };
         let at = |ms: i64| FreeingProgress { every_ms: None, ..so_far(vec![broker], ms) };
-        assert_eq!(at(0).due(), None);
+        assert_eq!(at(0).due_at(), None);
         let limit = i64::try_from(FALLBACK_TIMEOUT_MS).unwrap();
         assert!(!at(limit).is_over());
         assert!(at(limit + 1_000).is_over());

@@ -22,11 +22,10 @@ pub(crate) struct PendingLimit {
 }
 
 impl PendingLimit {
-    /// The settings that can wait.
+    /// The settings that the operator can choose while the broker is down.
     pub(crate) const KEYS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.ms", "segment.bytes"];
 
-    /// Returns the settings of each topic in `request`.
-    pub(crate) fn of(request: &AdminRequest, is_proposed: bool) -> Vec<Self> {
+    pub(crate) fn from_request(request: &AdminRequest, is_proposed: bool) -> Vec<Self> {
         let limit = |request: &AdminRequest| match request {
             AdminRequest::Configs { topic, set, .. } => {
                 Some(Self { topic: topic.clone(), set: set.clone(), is_proposed })
@@ -36,7 +35,6 @@ impl PendingLimit {
         request.parts().iter().filter_map(limit).collect()
     }
 
-    /// Returns the one request that sends all `limits`.
     pub(crate) fn request(limits: &[Self]) -> AdminRequest {
         AdminRequest::topic_configs(limits.iter().map(|limit| (limit.topic.clone(), limit.set.clone())).collect())
     }
@@ -53,18 +51,19 @@ impl PendingLimit {
     pub(crate) fn keeps_as_much_as(&self, other: &Self) -> bool {
         let is_no_lower = |key: &&str| match (self.value(key), other.value(key)) {
             (None | Some(..0), _) => true,
-            (Some(own), Some(shown @ 0..)) => own >= shown,
+            (Some(own), Some(others @ 0..)) => own >= others,
             (Some(_), _) => false,
         };
         self.topic == other.topic && RETENTION_KEYS.iter().all(is_no_lower)
     }
 
+    /// Returns the retention limits as overrides for a simulated retention check.
     pub(crate) fn what_if(&self) -> WhatIf {
         WhatIf { retention_ms: self.value("retention.ms"), retention_bytes: self.value("retention.bytes") }
     }
 
     /// Returns these settings as an input for the forecast of a volume's usage.
-    pub(crate) fn change(&self) -> VolumeChange {
+    pub(crate) fn volume_change(&self) -> VolumeChange {
         VolumeChange {
             limits: [(self.topic.clone(), self.what_if())].into(),
             segment_bytes: self.value("segment.bytes").and_then(|bytes| bytes.try_into().ok()),
@@ -77,10 +76,10 @@ impl PendingLimit {
     /// proposed is also met by a lower or slightly higher one. The operator's own must match exactly.
     pub(crate) fn is_met(&self, current: impl Fn(&str) -> Option<i64>) -> bool {
         self.set.iter().all(|(key, _)| match (current(key), self.value(key)) {
-            (Some(now), Some(wanted)) if self.is_proposed => {
-                (0..=wanted.saturating_add(wanted / TOLERANCE_DIVISOR)).contains(&now)
+            (Some(now), Some(limit)) if self.is_proposed => {
+                (0..=limit.saturating_add(limit / TOLERANCE_DIVISOR)).contains(&now)
             }
-            (Some(now), Some(wanted)) => now == wanted,
+            (Some(now), Some(limit)) => now == limit,
             _ => false,
         })
     }

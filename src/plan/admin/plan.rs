@@ -110,7 +110,7 @@ impl AdminPlan {
         parts
     }
 
-    /// Returns the changes of the levels that would override the plan's quota.
+    /// Returns the changes of other quota levels (such as the default for users) that would override the plan's quota.
     pub(crate) fn quota_levels(&self) -> &[QuotaChange] {
         match &self.kind {
             AdminPlanKind::Quota { levels, .. } => levels,
@@ -183,7 +183,8 @@ impl AdminPlan {
     }
 }
 
-/// The folder of the state dir in which a plan is looked up, unless it is found among the combined plans.
+/// The folder of the state dir that stores a plan: one has the single changes, and one the tasks. Combined plans have a
+/// third folder, which is always searched first, so either value finds them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AdminFolder {
     Changes,

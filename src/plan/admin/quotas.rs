@@ -112,7 +112,7 @@ impl ProducerQuotas {
 
     /// Returns the quota that applies to a producer, in the order of Kafka's `ClientQuotaManager`. `None` stands for a
     /// user or client id that has no quota of its own.
-    pub(crate) fn winner(&self, user: Option<&str>, client_id: Option<&str>) -> Option<(&QuotaLevel, u64)> {
+    pub(crate) fn effective_quota(&self, user: Option<&str>, client_id: Option<&str>) -> Option<(&QuotaLevel, u64)> {
         let users = [Some((USER, user)), Some((USER, None)), None];
         let clients = [Some((CLIENT_ID, client_id)), Some((CLIENT_ID, None)), None];
         let mut levels =
@@ -120,32 +120,40 @@ impl ProducerQuotas {
         levels.find_map(|level| self.0.get_key_value(&level)).map(|(level, rate)| (level, *rate))
     }
 
-    /// Returns every quota that applies to some producer with this client id, or to any producer without `client_id`.
-    pub(crate) fn applying(&self, client_id: Option<&str>) -> Vec<(&QuotaLevel, u64)> {
-        let all = self.0.iter().map(|(level, rate)| (level, *rate));
-        all.filter(|quota| self.winner(quota.0.name(USER), client_id.or(quota.0.name(CLIENT_ID))) == Some(*quota))
-            .collect()
+    /// Returns every quota that applies to some producer with `client_id`. With `None`, any client id counts.
+    pub(crate) fn effective_quotas(&self, client_id: Option<&str>) -> Vec<(&QuotaLevel, u64)> {
+        let quotas = self.0.iter().map(|(level, rate)| (level, *rate));
+        let winner_at =
+            |level: &QuotaLevel| self.effective_quota(level.name(USER), client_id.or(level.name(CLIENT_ID)));
+        quotas.filter(|&(level, rate)| winner_at(level) == Some((level, rate))).collect()
     }
 
     /// Returns the highest rate at which any producer may write, or `None` if some have no limit.
     pub(crate) fn ceiling(&self) -> Option<u64> {
-        self.winner(None, None)?;
-        self.applying(None).into_iter().map(|quota| quota.1).max()
+        self.effective_quota(None, None)?;
+        self.effective_quotas(None).into_iter().map(|(_, rate)| rate).max()
     }
 
-    /// Checks whether setting a low default quota would slow every producer: there is none yet, and all others are low.
+    /// Checks whether setting a low default quota would slow every producer. That is so if the default is missing or
+    /// high, and all other quotas in effect are low.
     ///
     /// Kafka does not report who writes, so a producer with a high quota of its own may be the one that floods.
     pub(crate) fn lacks_only_a_default(&self, is_low: impl Fn(u64) -> bool) -> bool {
-        let default = self.winner(None, None);
-        default.is_none_or(|quota| !is_low(quota.1))
-            && self.applying(None).into_iter().all(|quota| Some(quota) == default || is_low(quota.1))
+        let default = self.effective_quota(None, None);
+        default.is_none_or(|(_, rate)| !is_low(rate))
+            && self
+                .effective_quotas(None)
+                .into_iter()
+                .all(|(level, rate)| Some((level, rate)) == default || is_low(rate))
     }
 
     /// Returns the level that must be set too for `client_id` to be limited to `rate`. Kafka prefers a default quota
     /// for users to any quota for a client id alone, so a higher one would override the new quota.
     pub(crate) fn level_to_lower(&self, client_id: Option<&str>, rate: u64) -> Option<QuotaLevel> {
-        let (level, _) = self.winner(None, client_id).filter(|quota| quota.0.0.contains_key(USER) && quota.1 > rate)?;
+        let (level, current_rate) = self.effective_quota(None, client_id)?;
+        if !level.0.contains_key(USER) || current_rate <= rate {
+            return None;
+        }
         // Lowering the default itself would slow the other clients too.
         Some(client_id.map_or_else(|| level.clone(), |id| QuotaLevel::new([(USER, None), (CLIENT_ID, Some(id))])))
     }
@@ -191,7 +199,7 @@ mod tests {
         .map(QuotaLevel::new);
         let mut quotas = ProducerQuotas(order.iter().cloned().zip(1..).collect());
         for ((level, rate), ceiling) in order.into_iter().zip(1..).zip([5, 5, 5, 5, 5, 6, 8, 8]) {
-            assert_eq!(quotas.winner(Some("u"), Some("c")), Some((&level, rate)));
+            assert_eq!(quotas.effective_quota(Some("u"), Some("c")), Some((&level, rate)));
             assert_eq!(quotas.ceiling(), Some(ceiling));
             quotas.set(level, None);
         }

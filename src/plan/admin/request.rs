@@ -1,4 +1,7 @@
-//! A requested change to a running cluster, before planning. The commands and the dashboard share it.
+//! A requested change to a running cluster, before planning. The commands and the dashboard share it. Its plan has one
+//! or more *parts* (changes), or one *task*. A *cut* is a partition's new log start offset, but for a consumer group it
+//! is the offset at which a log was truncated. To *keep* a temporary change makes it permanent, and to *restore* it
+//! brings the old values back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -119,7 +122,7 @@ pub enum QuotaLimit {
 }
 
 impl RecordsTo {
-    fn added_to(self, line: Builder<DeleteRecords>) -> CommandLine {
+    fn build_on(self, line: Builder<DeleteRecords>) -> CommandLine {
         match self {
             Self::Offset(offset) => line.delete_before(offset).build(),
             Self::Time(time) => line.delete_before_time(time.0).build(),
@@ -132,7 +135,7 @@ impl RecordsTo {
 impl AdminRequest {
     /// Returns the request that sets these keys and values on each topic.
     pub(crate) fn topic_configs(changes: Vec<(String, Vec<(String, String)>)>) -> Self {
-        Self::all(changes.into_iter().map(|(topic, set)| Self::Configs { topic, set, reset: Vec::new() }).collect())
+        Self::combine(changes.into_iter().map(|(topic, set)| Self::Configs { topic, set, reset: Vec::new() }).collect())
     }
 
     /// Returns the request that deletes the records before each offset. Of two offsets for a partition, the lower
@@ -141,11 +144,11 @@ impl AdminRequest {
         cuts.sort_unstable();
         cuts.dedup_by(|later, first| later.0 == first.0);
         let request = |(partition, before)| Self::DeleteRecords { partition, to: RecordsTo::Offset(before) };
-        Self::all(cuts.into_iter().map(request).collect())
+        Self::combine(cuts.into_iter().map(request).collect())
     }
 
     /// Returns one request for `requests`. Several must be as [`Self::Several`] describes.
-    pub(crate) fn all(requests: Vec<Self>) -> Self {
+    pub(crate) fn combine(requests: Vec<Self>) -> Self {
         <[Self; 1]>::try_from(requests).map_or_else(Self::Several, |[only]| only)
     }
 
@@ -153,19 +156,16 @@ impl AdminRequest {
     pub(crate) fn restoring(parts: &[AdminChange]) -> Option<Self> {
         let requests: Vec<_> =
             parts.iter().filter(|part| part.can_be_restored()).filter_map(AdminChange::restore_request).collect();
-        (!requests.is_empty()).then(|| Self::all(requests))
+        (!requests.is_empty()).then(|| Self::combine(requests))
     }
 
     /// Returns the election of `broker`, or of the best replica.
     pub(crate) fn elect(partitions: Vec<TopicPartition>, broker: Option<i32>) -> Self {
-        match broker {
-            Some(broker) => Self::ElectBroker(broker, partitions),
-            None => Self::Elect(partitions),
-        }
+        if let Some(broker) = broker { Self::ElectBroker(broker, partitions) } else { Self::Elect(partitions) }
     }
 
-    /// Returns the reset for the values of `--group` and the plain arguments. Without `--group`, each argument is a
-    /// group.
+    /// Returns the reset for the values of `--group` and the plain arguments `only`, which narrow it unless they name
+    /// every group too. Without `--group`, each argument is a group.
     pub(crate) fn reset_groups(groups: Vec<String>, only: Vec<String>) -> Self {
         if groups.is_empty() {
             Self::ResetGroups(only)
@@ -184,11 +184,10 @@ impl AdminRequest {
     pub(crate) fn keeping(parts: &[AdminChange]) -> Option<Self> {
         match parts {
             [] | [_] => parts.first()?.keep_request(),
-            _ => Some(Self::KeepTopics(parts.iter().map(AdminChange::object).collect())),
+            _ => Some(Self::KeepTopics(parts.iter().map(AdminChange::object_name).collect())),
         }
     }
 
-    /// Returns the broker that the operator has chosen as leader.
     pub(crate) fn chosen_broker(&self) -> Option<i32> {
         match self {
             Self::ElectBroker(broker, _) => Some(*broker),
@@ -196,7 +195,7 @@ impl AdminRequest {
         }
     }
 
-    /// Returns the deletion in the partition or the topic `name`. A topic that looks like a partition ends with a colon.
+    /// Returns the deletion in the partition or topic `name`. A topic that looks like a partition ends with a colon.
     /// It fails if `name` is a topic and `to` makes sense only for a partition.
     pub(crate) fn deletion(name: &str, to: RecordsTo) -> Result<Self, String> {
         let error = match parse_partition(name) {
@@ -224,7 +223,7 @@ impl AdminRequest {
         }
     }
 
-    /// Checks whether the plan of this request is an [`AdminTask`](super::AdminTask).
+    /// Checks whether this is a *task*: an operation that changes no setting and has no undo.
     pub(crate) fn is_task(&self) -> bool {
         matches!(
             self,
@@ -276,35 +275,36 @@ impl AdminRequest {
     }
 
     /// Checks whether this request asks for `change`. A `Configs` request without keys matches any config change of its
-    /// topic.
+    /// topic. A canceled move is planned as a move to its source dir.
     fn asks_for(&self, change: &AdminChange) -> bool {
+        // `restores` is set if the change undoes a plan. `found_by` is the request that an offset was computed from.
         let restores = change.restores.is_some();
         match (self, &change.act) {
-            (Self::Configs { topic, set, reset }, AdminAction::TopicConfigs { topic: of, changes }) => {
+            (Self::Configs { topic, set, reset }, AdminAction::TopicConfigs { topic: planned, changes }) => {
                 let set = set.iter().map(|(key, value)| (key, Some(value)));
                 let requested: BTreeSet<_> = set.chain(reset.iter().map(|key| (key, None))).collect();
-                let planned = changes.iter().map(|change| (&change.key, change.value.as_ref()));
-                topic == of && (requested.is_empty() || requested == planned.collect())
+                let planned_keys = changes.iter().map(|change| (&change.key, change.value.as_ref()));
+                topic == planned && (requested.is_empty() || requested == planned_keys.collect())
             }
-            (Self::Restore { topic }, AdminAction::TopicConfigs { topic: of, .. }) => topic == of && restores,
+            (Self::Restore { topic }, AdminAction::TopicConfigs { topic: planned, .. }) => topic == planned && restores,
             (
                 Self::DeleteRecords { partition, to },
-                AdminAction::DeleteRecords { partition: of, before, found_by, .. },
-            ) => partition == of && (*to == RecordsTo::Offset(*before) || Some(*to) == *found_by),
+                AdminAction::DeleteRecords { partition: planned, before, found_by, .. },
+            ) => partition == planned && (*to == RecordsTo::Offset(*before) || Some(*to) == *found_by),
             (Self::DeleteTopicRecords { topic, to }, AdminAction::DeleteRecords { partition, found_by, .. }) => {
                 *topic == partition.topic && Some(*to) == *found_by
             }
             (
                 Self::Move { partition, broker, to },
-                AdminAction::MoveReplica { partition: of, broker: on, from, to: dir },
-            ) => (partition, broker, to.as_ref().unwrap_or(from)) == (of, on, dir),
-            (Self::Quota { client_id, cap }, AdminAction::ProducerQuota { client_id: of, bytes_per_s, .. }) => {
+                AdminAction::MoveReplica { partition: planned, broker: planned_broker, from, to: dir },
+            ) => (partition, broker, to.as_ref().unwrap_or(from)) == (planned, planned_broker, dir),
+            (Self::Quota { client_id, cap }, AdminAction::ProducerQuota { client_id: planned, bytes_per_s, .. }) => {
                 let is_its_cap = match cap {
                     QuotaLimit::Rate(rate) => *bytes_per_s == Some(*rate),
                     QuotaLimit::None => bytes_per_s.is_none(),
                     QuotaLimit::Restore => restores,
                 };
-                client_id == of && is_its_cap
+                client_id == planned && is_its_cap
             }
             (Self::Cordon { .. }, AdminAction::Cordon { broker, dir, on, .. }) => {
                 *self == Self::Cordon { broker: *broker, dir: dir.clone(), on: *on }
@@ -317,7 +317,6 @@ impl AdminRequest {
         }
     }
 
-    /// Returns the arguments of [`Self::command_line`].
     pub(crate) fn arguments(&self) -> Vec<String> {
         self.command_line().arguments()
     }
@@ -328,7 +327,6 @@ impl AdminRequest {
         self.command_line().arguments_text()
     }
 
-    /// Returns the command that plans the change.
     pub(crate) fn command_line(&self) -> CommandLine {
         let retention = |topic| CommandLine::retention().topic(shell::name_argument(topic));
         let elect = |partitions: &[TopicPartition]| {
@@ -341,9 +339,9 @@ impl AdminRequest {
                 .each(reset, Builder::<Retention>::reset)
                 .build(),
             Self::Restore { topic } => retention(topic).restore().build(),
-            Self::DeleteRecords { partition, to } => to.added_to(CommandLine::delete_records().partition(partition)),
+            Self::DeleteRecords { partition, to } => to.build_on(CommandLine::delete_records().partition(partition)),
             Self::DeleteTopicRecords { topic, to } => {
-                to.added_to(CommandLine::delete_records().partition(topic_argument(topic)))
+                to.build_on(CommandLine::delete_records().partition(topic_argument(topic)))
             }
             Self::Move { partition, broker, to } => {
                 let line = CommandLine::move_replica().partition(partition);
@@ -407,10 +405,8 @@ fn topics_command(requests: &[AdminRequest]) -> CommandLine {
             configs.push((topic, set, reset));
         }
     }
-    let Some(&(_, first, reset)) = configs.first() else {
-        return line.restore().build();
-    };
-    let is_shared = |setting: &&(String, String)| configs.iter().all(|config| config.1.contains(setting));
+    let Some(&(_, first, reset)) = configs.first() else { return line.restore().build() };
+    let is_shared = |setting: &&(String, String)| configs.iter().all(|(_, set, _)| set.contains(setting));
     line = line.each(first.iter().filter(is_shared), |line, (key, value)| line.set(setting_text(key, value)));
     for (topic, set, _) in &configs {
         for (key, value) in set.iter().filter(|setting| !is_shared(setting)) {
@@ -425,7 +421,7 @@ fn deletions_command(requests: &[AdminRequest], to: RecordsTo) -> CommandLine {
     let line = CommandLine::delete_records();
     if !matches!(to, RecordsTo::Offset(_)) {
         let names = requests.iter().filter_map(AdminRequest::deletion_parts);
-        return to.added_to(line.each(names, |line, (name, _)| line.partition(name)));
+        return to.build_on(line.each(names, |line, (name, _)| line.partition(name)));
     }
     let mut topics: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for request in requests {
@@ -456,13 +452,13 @@ fn setting_text(key: &str, value: &str) -> String {
         _ => &[],
     };
     let number = value.parse::<u64>().unwrap_or(0);
-    match units.iter().find(|unit| number > 0 && number.is_multiple_of(unit.0)) {
+    match units.iter().find(|(factor, _)| number > 0 && number.is_multiple_of(*factor)) {
         Some((factor, unit)) => format!("{key}={}{unit}", number / factor),
         None => format!("{key}={value}"),
     }
 }
 
-/// Returns the name of a topic where a partition may stand too.
+/// Returns `topic` for an argument that also takes partitions. A name that looks like a partition gets a colon.
 fn topic_argument(topic: &str) -> String {
     if parse_partition(topic).is_ok() { format!("{topic}:") } else { shell::name_argument(topic) }
 }

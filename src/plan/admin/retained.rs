@@ -34,7 +34,8 @@ pub(crate) struct Retained {
 impl Retained {
     /// Checks whether the estimates are unreliable, because the time kept is far longer than `history_ms`.
     pub(crate) fn is_rough(&self) -> bool {
-        matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|history| !is_proved_by(history, ms)))
+        let (TimeKept::TimeLimit(kept_ms) | TimeKept::SizeLimit(kept_ms)) = self.after else { return false };
+        self.history_ms.is_some_and(|history| !is_proved_by(history, kept_ms))
     }
 }
 
@@ -64,9 +65,10 @@ impl TopicLimits {
     }
 
     /// Estimates the total size of `logs` once they have reached these limits. Returns `None` without logs or limits.
-    pub(crate) fn space(self, logs: &[BytesByAge]) -> Option<u64> {
+    pub(crate) fn estimated_bytes(self, logs: &[BytesByAge]) -> Option<u64> {
         let sizes = logs.iter().filter_map(|log| {
-            self.ms.map(|ms| interpolate(log.iter().copied(), ms)).into_iter().chain(self.bytes).min()
+            let size_by_time = self.ms.map(|ms| interpolate(log.iter().copied(), ms));
+            size_by_time.into_iter().chain(self.bytes).min()
         });
         sizes.reduce(u64::saturating_add)
     }
@@ -98,7 +100,7 @@ mod tests {
         let logs = [vec![(10, 900), (1000, 1000)], vec![(1000, 100)]];
         let limits = TopicLimits { ms: Some(2000), bytes: Some(450) };
         assert_eq!(limits.time_kept(&logs), TimeKept::SizeLimit(5));
-        assert_eq!(limits.space(&logs), Some(650));
-        assert_eq!((limits.time_kept(&[]), limits.space(&[])), (TimeKept::Unknown, None));
+        assert_eq!(limits.estimated_bytes(&logs), Some(650));
+        assert_eq!((limits.time_kept(&[]), limits.estimated_bytes(&[])), (TimeKept::Unknown, None));
     }
 }

@@ -150,15 +150,14 @@ impl GroupPositions {
         Self { changes: self.changes.iter().filter_map(invert).collect(), ..self.clone() }
     }
 
-    /// Returns a one-line description of the change.
     pub(crate) fn description(&self) -> String {
-        let before = self.changes.iter().filter(|change| change.before.is_some());
+        let replaced = self.changes.iter().filter(|change| change.before.is_some());
         format!(
             "{}: set {} for {} on the target (existing offsets replaced: {})",
             self.flow,
             counted(self.changes.len(), "offset"),
             counted(self.groups().len(), "group"),
-            before.count()
+            replaced.count()
         )
     }
 }

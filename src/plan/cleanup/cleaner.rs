@@ -2,7 +2,13 @@
 //!
 //! The cleaner writes a compacted *copy* of the segments before it deletes them, which can fill the volume. The
 //! estimate is for a run now, or for the runs that the cleaner makes soon after a stopped broker starts. A *short lag*
-//! is the low `max.compaction.lag.ms` that krescue suggests to force a run.
+//! is the low `max.compaction.lag.ms` that krescue suggests to force a run. Its lowest value, `ROLL_MS`, is 5 minutes,
+//! after which Kafka also rolls the active segment.
+//!
+//! `kept_share` estimates what stays, from earlier runs or a sample of the keys. Of newly written bytes, the share
+//! `lasting` stays for good, and the share `at_most` may stay. The next run also keeps `key_set_bytes`, for recurring
+//! keys that the cleaner has not seen yet. `offset_share` is the share of cleaned offsets that still have a record.
+//! `is_proved_by(history, ahead)` checks that `history` bytes are enough to predict the next `ahead` bytes.
 
 use std::path::PathBuf;
 
@@ -17,7 +23,7 @@ use crate::terms::{Offset, Timestamp};
 
 /// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
 const COPY_MARGIN: f64 = 1.25;
-/// A sample misses rare keys, so a key set may be this many times as large as its estimate.
+/// A sample misses rare keys, so `key_set_bytes` is multiplied by this for an upper bound.
 const KEY_SET_MARGIN: u64 = 2;
 
 /// An active segment with this share of `segment.bytes` rolls at one of the next writes.
@@ -58,9 +64,8 @@ pub(crate) enum CleanerObstacle {
 pub(crate) struct CleanerNeed {
     pub(crate) dir: PathBuf,
     /// With less, the log dir goes offline.
-    pub(crate) least: u64,
-    /// These bytes include a margin.
-    pub(crate) wanted: u64,
+    pub(crate) min_bytes: u64,
+    pub(crate) bytes_with_margin: u64,
 }
 
 impl CleanerNeed {
@@ -69,7 +74,7 @@ impl CleanerNeed {
         let next = format!(
             "Make {} of room for the log cleaner: enlarge the volume, or free space. Until then, the broker can run \
              with log.cleaner.enable=false.",
-            size_text(self.wanted.saturating_sub(gained))
+            size_text(self.bytes_with_margin.saturating_sub(gained))
         );
         let problem = Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text);
         problem.severity(Severity::Warning).kind(ProblemKind::CleanerCopy).dir(&self.dir).next(next)
@@ -88,7 +93,7 @@ pub(crate) struct CleanerCopies {
 }
 
 impl CleanerCopies {
-    pub(crate) fn and(self, other: Self) -> Self {
+    pub(crate) fn plus(self, other: Self) -> Self {
         Self { before_roll: self.before_roll + other.before_roll, last: self.last + other.last }
     }
 
@@ -103,8 +108,7 @@ impl CleanerCopies {
         whole(settings.second_copy_bytes(float(self.before_roll), float(self.last), segment_bytes))
     }
 
-    /// Returns the free space that the cleaner needs for them.
-    pub(crate) fn space(self, log: &RetainedLog, delay: DeleteDelay) -> u64 {
+    pub(crate) fn needed_space(self, log: &RetainedLog, delay: DeleteDelay) -> u64 {
         whole(COPY_MARGIN * float(self.peak(log, delay)))
     }
 }
@@ -122,7 +126,7 @@ pub(super) struct CleanerRun {
     /// The bytes that it frees without a further write, and those that it frees once the active segment has rolled.
     pub(super) freed_now: u64,
     pub(super) freed_after_roll: u64,
-    /// The most that it copies. A tombstone does not lower that, because its key may have no value.
+    /// The most that it copies. This assumes that no tombstone removes a record, because its key may have no value.
     pub(super) copies: CleanerCopies,
     /// Whether Kafka will run it without any change.
     pub(super) is_due: bool,
@@ -131,15 +135,14 @@ pub(super) struct CleanerRun {
 impl CleanerRun {
     /// Estimates the run that a short `max.compaction.lag.ms` causes. Overwritten records count as freed only if
     /// earlier runs or a sample of the keys show how many there are.
-    pub(super) fn of(log: &RetainedLog, tombstones: Tombstones, now: Timestamp) -> Self {
-        let Some(dirty) = (CompactionFacts { log: &log.facts, limits: &log.limits, now }).dirty_part() else {
-            return Self::default();
-        };
-        let active = log.facts.segments.last().map_or(0, |active| active.bytes);
+    pub(super) fn estimate(log: &RetainedLog, tombstones: Tombstones, now: Timestamp) -> Self {
+        let Some(dirty) = dirty_part(log, now) else { return Self::default() };
+        let active_bytes = log.facts.segments.last().map_or(0, |active| active.bytes);
+        // A roll helps only if the active segment is what stops the cleaner, and the minimum lag is short enough.
         let reaches_active = dirty.limited_by == RetentionReason::Active && log.limits.min_compaction_lag_ms <= ROLL_MS;
         let closed = UncompactedPart { bytes: dirty.dirty_bytes, tombstones: tombstones.dirty };
-        let all = if reaches_active { closed.with(active, tombstones.active) } else { closed };
-        if all.bytes == 0 {
+        let after_roll = if reaches_active { closed.with(active_bytes, tombstones.active) } else { closed };
+        if after_roll.bytes == 0 {
             return Self::default();
         }
         // Each new tombstone is taken to remove one cleaned record of average size.
@@ -148,20 +151,23 @@ impl CleanerRun {
             deleted.saturating_add(tombstones.expired.bytes).min(dirty.clean_bytes)
         };
         let freed =
-            |part: UncompactedPart| freed_of_cleaned(part) + overwritten_of(log, part.value_bytes()).unwrap_or(0);
+            |part: UncompactedPart| freed_of_cleaned(part) + expected_overwritten(log, part.value_bytes()).unwrap_or(0);
+        // `is_passed_over` suggests that the cleaner has marked the log as uncleanable.
         let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
-        let share = most_kept(log, dirty.clean_bytes, all.bytes);
-        let key_set = log.limits.evidence.kept.map_or(0, |kept| kept.key_set_bytes.saturating_mul(KEY_SET_MARGIN));
+        let share = max_kept_share(log, dirty.clean_bytes, after_roll.bytes);
+        let key_set =
+            log.limits.evidence.kept_share.map_or(0, |kept| kept.key_set_bytes.saturating_mul(KEY_SET_MARGIN));
         // The copy has the cleaned part, the new tombstones, and the new values that may not be overwritten.
-        let kept = |part: UncompactedPart| {
+        let copy_bytes = |part: UncompactedPart| {
             let values = whole(share * float(part.value_bytes())).saturating_add(key_set).min(part.value_bytes());
             dirty.clean_bytes + (part.bytes - part.value_bytes()) + values
         };
-        let runs_twice = closed.bytes > 0 && active > 0;
+        let runs_twice = closed.bytes > 0 && active_bytes > 0;
+        let before_roll = if runs_twice { copy_bytes(closed) } else { 0 };
         Self {
             freed_now: if can_run && closed.bytes > 0 { freed(closed) } else { 0 },
-            freed_after_roll: if can_run { freed(all) } else { 0 },
-            copies: CleanerCopies { before_roll: if runs_twice { kept(closed) } else { 0 }, last: kept(all) },
+            freed_after_roll: if can_run { freed(after_roll) } else { 0 },
+            copies: CleanerCopies { before_roll, last: copy_bytes(after_roll) },
             is_due: dirty.is_due,
         }
     }
@@ -176,32 +182,30 @@ struct UncompactedPart {
 
 impl UncompactedPart {
     fn with(self, bytes: u64, more: TombstoneAmount) -> Self {
-        let TombstoneAmount { count, bytes: tombstone_bytes } = self.tombstones;
-        let tombstones = TombstoneAmount { count: count + more.count, bytes: tombstone_bytes + more.bytes };
+        let old = self.tombstones;
+        let tombstones = TombstoneAmount { count: old.count + more.count, bytes: old.bytes + more.bytes };
         Self { bytes: self.bytes + bytes, tombstones }
     }
 
-    /// Returns the bytes of the records that have a value.
     fn value_bytes(self) -> u64 {
         self.bytes.saturating_sub(self.tombstones.bytes)
     }
 }
 
 /// Returns how many of `new_bytes` the cleaner is expected to remove. Its earlier runs or the keys show that.
-fn overwritten_of(log: &RetainedLog, new_bytes: u64) -> Option<u64> {
-    let kept = log.limits.evidence.kept?;
+fn expected_overwritten(log: &RetainedLog, new_bytes: u64) -> Option<u64> {
+    let kept = log.limits.evidence.kept_share?;
     Some(whole((1.0 - kept.lasting) * float(new_bytes)).saturating_sub(kept.key_set_bytes))
 }
 
-/// Returns the bytes that the next run is expected to keep. That suits a warning, whereas a statement that the copy
-/// fits needs the upper bound of `most_kept`.
+/// Returns the bytes that the next run is expected to keep. This is a best guess for warnings, and no upper bound.
 pub(crate) fn expected_kept(log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
-    Some(part.clean_bytes + part.dirty_bytes.saturating_sub(overwritten_of(log, part.dirty_bytes)?))
+    Some(part.clean_bytes + part.dirty_bytes.saturating_sub(expected_overwritten(log, part.dirty_bytes)?))
 }
 
 /// Returns the highest share of `new_bytes` that the cleaner may keep.
-fn most_kept(log: &RetainedLog, cleaned_bytes: u64, new_bytes: u64) -> f64 {
-    let at_most = log.limits.evidence.kept.map(|kept| kept.at_most);
+fn max_kept_share(log: &RetainedLog, cleaned_bytes: u64, new_bytes: u64) -> f64 {
+    let at_most = log.limits.evidence.kept_share.map(|kept| kept.at_most);
     if !is_internal(&log.facts.topic_partition.topic) {
         return at_most.unwrap_or(1.0);
     }
@@ -213,7 +217,7 @@ fn most_kept(log: &RetainedLog, cleaned_bytes: u64, new_bytes: u64) -> f64 {
 /// Returns the average size of a record in the cleaned part, which is what a tombstone frees.
 pub(crate) fn cleaned_record_bytes(log: &RetainedLog, dirty: &DirtyPart) -> Option<f64> {
     let offsets = dirty.first_dirty.0.abs_diff(log.facts.segments.first()?.base_offset.0);
-    let records = log.limits.evidence.kept?.of_offsets? * float(offsets);
+    let records = log.limits.evidence.kept_share?.offset_share? * float(offsets);
     Some(float(dirty.clean_bytes) / records.max(1.0))
 }
 
@@ -225,13 +229,12 @@ pub(super) fn is_cleaner_running(log: &RetainedLog) -> bool {
 pub(super) fn has_new_keys(log: &RetainedLog) -> bool {
     let active = log.facts.segments.last().map_or(0, |active| active.bytes);
     let is_proved = is_proved_by(log.facts.bytes() - active, active);
-    is_proved && log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys)
+    is_proved && log.limits.evidence.kept_share.is_some_and(KeptShare::has_mostly_new_keys)
 }
 
 /// Checks whether `min.compaction.lag.ms` keeps the cleaner from most of `log`.
 pub(super) fn is_mostly_too_new(log: &RetainedLog, now: Timestamp) -> bool {
-    let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part();
-    dirty.is_some_and(|part| {
+    dirty_part(log, now).is_some_and(|part| {
         part.limited_by == RetentionReason::CompactionLag && part.clean_bytes + part.dirty_bytes < log.facts.bytes() / 2
     })
 }
@@ -251,6 +254,10 @@ pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
     log.limits.max_compaction_lag_ms <= short_lag_ms(log)
 }
 
+fn dirty_part(log: &RetainedLog, now: Timestamp) -> Option<DirtyPart> {
+    CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part()
+}
+
 fn segment_bytes(log: &RetainedLog) -> u64 {
     u64::try_from(log.config.segment_bytes.value).unwrap_or(0)
 }
@@ -262,23 +269,23 @@ pub(super) fn missing_for_copy(
     delay: DeleteDelay,
     free: u64,
 ) -> u64 {
-    let copies = logs.iter().map(|log| runs(log).copies).fold(CleanerCopies::default(), CleanerCopies::and);
-    let needed = logs.iter().map(|log| copies.space(log, delay)).max().unwrap_or(0);
-    // A run that is under way has written some of its copy.
+    let copies = logs.iter().map(|log| runs(log).copies).fold(CleanerCopies::default(), CleanerCopies::plus);
+    let needed = logs.iter().map(|log| copies.needed_space(log, delay)).max().unwrap_or(0);
+    // A run that is under way has written some of its copy: the `.cleaned` and `.swap` files among the `leftovers`.
     let written =
         logs.iter().flat_map(|log| &log.facts.leftovers).filter(|file| file.kind != StaleSegmentKind::Deleted);
     needed.saturating_sub(free).saturating_sub(written.map(|file| file.allocated).sum())
 }
 
 /// Works like [`missing_for_copy`] for `logs` whose tombstones are unknown.
-pub(crate) fn most_missing_for_copy(logs: &[&RetainedLog], delay: DeleteDelay, free: u64, now: Timestamp) -> u64 {
-    missing_for_copy(logs, &|log| CleanerRun::of(log, Tombstones::default(), now), delay, free)
+pub(crate) fn max_missing_for_copy(logs: &[&RetainedLog], delay: DeleteDelay, free: u64, now: Timestamp) -> u64 {
+    missing_for_copy(logs, &|log| CleanerRun::estimate(log, Tombstones::default(), now), delay, free)
 }
 
 /// Works like [`missing_for_copy`], but only for logs that are due or being copied. No new setting stops those runs.
 pub(crate) fn missing_for_begun_runs(logs: &[&RetainedLog], free: u64, now: Timestamp) -> u64 {
     let may_have_begun = |log: &&RetainedLog| {
-        let part = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part();
+        let part = dirty_part(log, now);
         // The cleaner reads all dirty keys before it writes its first file.
         let is_due = part.is_some_and(|part| part.is_due || has_short_lag(log) && part.dirty_bytes > 0);
         let is_copying = log.facts.leftovers.iter().any(|file| file.kind != StaleSegmentKind::Deleted);
@@ -286,7 +293,7 @@ pub(crate) fn missing_for_begun_runs(logs: &[&RetainedLog], free: u64, now: Time
     };
     let begun: Vec<_> = logs.iter().copied().filter(may_have_begun).collect();
     let one_run = |log: &RetainedLog| {
-        let run = CleanerRun::of(log, Tombstones::default(), now);
+        let run = CleanerRun::estimate(log, Tombstones::default(), now);
         CleanerRun { copies: CleanerCopies { before_roll: 0, ..run.copies }, ..run }
     };
     missing_for_copy(&begun, &one_run, DeleteDelay::AsSet, free)
@@ -306,12 +313,12 @@ pub(crate) struct FirstRuns<'a> {
 impl<'a> FirstRuns<'a> {
     /// Predicts whether the cleaner runs at the start, and whether the first write rolls the active segment and makes
     /// it run again. Returns `None` if it does neither.
-    pub(crate) fn of(log: &'a RetainedLog, now: Timestamp) -> Option<Self> {
+    pub(crate) fn predict(log: &'a RetainedLog, now: Timestamp) -> Option<Self> {
         let limits = &log.limits;
         if !limits.cleaner_enabled || !limits.policy.compacts() {
             return None;
         }
-        let part = CompactionFacts { log: &log.facts, limits, now }.dirty_part()?;
+        let part = dirty_part(log, now)?;
         let active = log.facts.segments.last()?;
         let age = |since: Timestamp| now.0.saturating_sub(since.0);
         let first_age = age(log.facts.active_since.unwrap_or(active.largest_timestamp));
@@ -320,12 +327,12 @@ impl<'a> FirstRuns<'a> {
         let is_cleanable = part.limited_by == RetentionReason::Active
             && log.facts.open_transaction.is_none()
             && age(active.largest_timestamp).max(0) >= limits.min_compaction_lag_ms;
-        let rolled =
+        let with_active =
             DirtyPart { dirty_bytes: part.dirty_bytes + active.bytes, first_uncleanable: Offset(i64::MAX), ..part };
         let runs = Self {
             log,
             at_start: part.is_due.then_some(part),
-            after_write: (rolls && is_cleanable).then_some(rolled),
+            after_write: (rolls && is_cleanable).then_some(with_active),
             is_overdue: first_age > limits.max_compaction_lag_ms,
         };
         (part.is_due || runs.due_after_write(0).is_some()).then_some(runs)
@@ -342,8 +349,7 @@ impl<'a> FirstRuns<'a> {
         (self.is_overdue || is_dirty).then_some(part)
     }
 
-    /// Returns the most that the runs may copy.
-    pub(crate) fn most_copied(&self) -> u64 {
+    pub(crate) fn max_copied_bytes(&self) -> u64 {
         self.at_start.iter().chain(&self.after_write).map(|part| part.clean_bytes + part.dirty_bytes).sum()
     }
 

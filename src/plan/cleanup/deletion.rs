@@ -1,5 +1,7 @@
-//! How a plan stores the work of a cleanup, which frees disk space: the deletions in each directory, with their totals
-//! and their *cost*, which is the kind of data that they lose.
+//! The deletions of a cleanup, which frees disk space, and their *cost*, which is the kind of data that they lose.
+//!
+//! A [`DirDeletion`] is a row in the list of ways to free space. Its first few *pieces* can be *marked* (selected): for
+//! example, the oldest 3 of 10 segments. The rest of the file is how a plan stores the deletions in each directory.
 //!
 //! # Compactions
 //!
@@ -18,7 +20,7 @@
 //! name belong to the plan.
 
 use std::os::unix::ffi::OsStrExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +30,7 @@ use crate::log::{Finding, FindingCode, SegmentLimits, Severity, UsageKind};
 use crate::plan::{Class, GroupBelow, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict};
 use crate::terms::{CommandLine, Offset, Order as _};
 
+/// The size of a file system block, to which the disk space of a file is rounded up.
 const BLOCK: u64 = 4096;
 const GUARD_PREFIX: &str = "krescue-";
 const GUARD_SUFFIX: &str = ".cleaned";
@@ -69,6 +72,82 @@ impl DeletionCost {
     }
 }
 
+/// The smallest part of a deletion that can be marked: a group of stale files, or a segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeletionPiece {
+    pub freed: u64,
+    pub bytes: u64,
+    /// The log start offset after it is deleted; `None` for stale files.
+    pub next_offset: Option<Offset>,
+}
+
+/// Stale files or segments of one partition dir that can be deleted at the same risk.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DirDeletion {
+    pub log_dir: PathBuf,
+    pub dir_name: String,
+    /// What deleting it loses.
+    pub cost: DeletionCost,
+    /// Its pieces, in the order of deletion.
+    pub pieces: Vec<DeletionPiece>,
+    /// How many of the first pieces are marked.
+    pub marked: usize,
+    /// The current log start offset.
+    pub log_start: Option<Offset>,
+    /// Which other replicas have the records; `None` for stale files, or if that is unknown.
+    pub elsewhere: Option<String>,
+    /// The consumer groups that have not read past the last piece; `None` if their offsets are unknown.
+    pub groups: Option<Vec<GroupBelow>>,
+    /// Whether the offsets of the groups were not read, because no segment was selected.
+    pub groups_unasked: bool,
+}
+
+impl DirDeletion {
+    pub(crate) fn freed(&self) -> u64 {
+        self.pieces.iter().take(self.marked).map(|piece| piece.freed).sum()
+    }
+
+    /// Returns the bytes that all of it would free.
+    pub fn whole(&self) -> u64 {
+        self.pieces.iter().map(|piece| piece.freed).sum()
+    }
+
+    /// Returns the bytes of valid records that deleting its marked pieces loses.
+    pub fn lost(&self) -> u64 {
+        match self.cost {
+            DeletionCost::Records => self.pieces.iter().take(self.marked).map(|piece| piece.bytes).sum(),
+            _ => 0,
+        }
+    }
+
+    /// Returns the log start offset after the marked pieces are deleted.
+    pub(crate) fn new_log_start(&self) -> Option<Offset> {
+        if self.cost == DeletionCost::Uploaded {
+            return self.log_start;
+        }
+        let last = self.marked.checked_sub(1)?;
+        self.pieces.get(last)?.next_offset
+    }
+
+    /// Returns the groups that have not read all of the marked pieces; `None` if their offsets are unknown.
+    pub(crate) fn groups_below(&self) -> Option<Vec<GroupBelow>> {
+        let start = self.new_log_start();
+        let is_below = |group: &&GroupBelow| start.is_some_and(|start| group.committed < start);
+        Some(self.groups.as_ref()?.iter().filter(is_below).cloned().collect())
+    }
+
+    /// Returns the deletion as it is, or with all of its pieces marked if none is.
+    #[must_use]
+    pub(crate) fn marked_or_whole(&self) -> Self {
+        let marked = if self.marked > 0 { self.marked } else { self.pieces.len() };
+        Self { marked, ..self.clone() }
+    }
+
+    pub(crate) fn is_same_partition(&self, other: &Self) -> bool {
+        self.log_dir == other.log_dir && self.dir_name == other.dir_name
+    }
+}
+
 /// The totals of the deletions in one partition directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeletionTotals {
@@ -89,7 +168,6 @@ pub struct DeletionTotals {
 }
 
 impl DeletionTotals {
-    /// Returns the totals of a deletion that loses no record.
     pub(crate) fn lossless(cost: DeletionCost, freed: u64) -> Self {
         Self {
             cost,
@@ -159,10 +237,8 @@ impl SegmentRewrite {
     }
 
     /// Decodes a step of a plan, which has only the length of the old file.
-    pub(crate) fn of_step(step: &Step) -> Option<Self> {
-        let StepAction::CopyPart { start, len, replaces: Some(old_len), .. } = step.action else {
-            return None;
-        };
+    pub(crate) fn from_step(step: &Step) -> Option<Self> {
+        let StepAction::CopyPart { start, len, replaces: Some(old_len), .. } = step.action else { return None };
         let base_offset = leading_offset(&step.file)?;
         let allocated = old_len.next_multiple_of(BLOCK);
         Some(Self { base_offset, old_len, allocated, new_len: len, is_disposable: start == old_len })
@@ -173,21 +249,21 @@ impl SegmentRewrite {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct CompactionNeed {
     /// The bytes on the partition's own volume. Each finished segment makes room for the next.
-    pub(crate) beside: u64,
+    pub(crate) on_own_volume: u64,
     /// The bytes on another volume, for one segment at a time.
-    pub(crate) staged: u64,
+    pub(crate) on_other_volume: u64,
 }
 
 impl CompactionNeed {
-    pub(crate) fn of(rewrites: &[SegmentRewrite]) -> Self {
+    pub(crate) fn for_rewrites(rewrites: &[SegmentRewrite]) -> Self {
         let mut need = Self::default();
         let mut written = 0;
         let mut removed = 0;
         for rewrite in rewrites {
             written += rewrite.new_allocated();
             if !rewrite.is_disposable {
-                need.beside = need.beside.max(written.saturating_sub(removed));
-                need.staged = need.staged.max(rewrite.new_allocated());
+                need.on_own_volume = need.on_own_volume.max(written.saturating_sub(removed));
+                need.on_other_volume = need.on_other_volume.max(rewrite.new_allocated());
             }
             removed += rewrite.allocated;
         }
@@ -195,10 +271,10 @@ impl CompactionNeed {
     }
 }
 
-/// Returns the name of the file that keeps Kafka from starting while the records of a segment are on another volume.
+/// Returns the name of the *guard*, a file that keeps Kafka from starting while a segment is on another volume.
 ///
-/// Kafka exits on a `.cleaned` file without an offset, before it changes any file of that partition. The name is short,
-/// so that it fits the directory entry of the index that it replaces.
+/// Kafka exits on a `.cleaned` file without an offset, before it changes any file of that partition. A compaction makes
+/// the guard by renaming the segment's offset index, so the name is short enough for that directory entry.
 pub(crate) fn guard_name(base_offset: Offset) -> String {
     format!("{GUARD_PREFIX}{}{GUARD_SUFFIX}", base_offset.0)
 }
@@ -208,7 +284,6 @@ pub(crate) fn guarded_segment(name: &str) -> Option<Offset> {
     name.strip_prefix(GUARD_PREFIX)?.strip_suffix(GUARD_SUFFIX)?.parse().ok().map(Offset)
 }
 
-/// Returns the finding for the guard with this `name`.
 pub(crate) fn unfinished_compaction(name: &str) -> Finding {
     let text = "A compaction was interrupted while the records of one segment were in krescue's state dir. This file \
                 keeps Kafka from starting without them.";
@@ -216,7 +291,7 @@ pub(crate) fn unfinished_compaction(name: &str) -> Finding {
     Finding::new(FindingCode::ForeignName, Severity::Fatal, text).file(name).next(next)
 }
 
-/// Returns the step that brings back the records of a guarded segment.
+/// Returns the step for which the job copies a guarded segment back, and then renames the guard to its offset index.
 pub(crate) fn finishing_step(base_offset: Offset) -> Step {
     let rename = StepAction::Rename { to: segment_file_name(base_offset, FileKind::Index) };
     synced_step(guard_name(base_offset), rename, "once the segment is back from the state dir")
@@ -228,7 +303,6 @@ pub(crate) fn synced_step(file: impl Into<String>, action: StepAction, reason: &
 }
 
 impl PartitionPlan {
-    /// Checks whether a cleanup compacts this partition.
     pub(crate) fn is_compaction(&self) -> bool {
         self.config.compact
             && matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::PastRetention)
@@ -236,7 +310,7 @@ impl PartitionPlan {
 
     /// Returns the segments that its compaction rewrites, oldest first.
     pub(crate) fn rewrites(&self) -> Vec<SegmentRewrite> {
-        self.steps.iter().filter_map(SegmentRewrite::of_step).collect()
+        self.steps.iter().filter_map(SegmentRewrite::from_step).collect()
     }
 
     /// Returns the [`Compaction::end`] of its compaction. One that only finishes an interrupted job has none.
@@ -263,40 +337,40 @@ impl PartitionPlan {
 
     /// Checks whether this deletes a file that may be another program's data.
     pub(crate) fn deletes_unrecognized(&self) -> bool {
-        let Verdict::Delete(deletion) = &self.verdict else {
-            return false;
-        };
+        let Verdict::Delete(deletion) = &self.verdict else { return false };
+        // `Foreign` files are those that are not Kafka's.
         if deletion.cost != DeletionCost::Leftover(UsageKind::Foreign) {
             return false;
         }
         // A stored plan of an earlier release has no mark.
         deletion.lost_offsets.is_none()
-            || self.steps.iter().any(|step| OtherFileKind::of(&step.file) == OtherFileKind::Unknown)
+            || self.steps.iter().any(|step| OtherFileKind::from_file_name(&step.file) == OtherFileKind::Unknown)
     }
 
     /// Returns the hash of the plan whose backup this deletes.
     pub(crate) fn purged_plan(&self) -> Option<&str> {
-        let own = DeletionCost::Leftover(UsageKind::Own);
-        let is_backup = matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == own);
+        // `Own` files are krescue's. A backup's directory is named after the hash of its plan.
+        let backup_cost = DeletionCost::Leftover(UsageKind::Own);
+        let is_backup = matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == backup_cost);
         if !is_backup || !self.is_outside() {
             return None;
         }
         Path::new(&self.dir_name).file_name()?.to_str()
     }
 
-    /// Checks whether a cleanup empties this replica, so that Kafka fetches it again.
+    /// Checks whether a cleanup empties this replica, so that Kafka fetches it again. The cost `Stray` stands for any
+    /// whole replica, and only a real stray loses its directory too.
     pub(crate) fn drops_replica(&self) -> bool {
-        matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::Stray && !deletion.removes_dir)
+        let Verdict::Delete(deletion) = &self.verdict else { return false };
+        deletion.cost == DeletionCost::Stray && !deletion.removes_dir
     }
 }
 
 impl LogDirPlan {
     /// Returns the part of the plan that is outside the partitions, which depends on none of Kafka's files.
     pub(crate) fn outside_part(&self) -> Self {
-        Self {
-            partitions: self.partitions.iter().filter(|partition| partition.is_outside()).cloned().collect(),
-            ..Self::empty(self.path.clone())
-        }
+        let partitions = self.partitions.iter().filter(|partition| partition.is_outside()).cloned().collect();
+        Self { partitions, ..Self::empty(self.path.clone()) }
     }
 }
 
@@ -311,7 +385,7 @@ impl RecoveryPlan {
         let dirs = self.log_dirs.iter().enumerate();
         let logs = dirs.flat_map(|(at, dir)| dir.partitions.iter().map(move |log| (at, log)));
         let mut logs: Vec<_> = logs.filter(|(_, log)| log.is_compaction()).collect();
-        logs.order_by_cached_key(|(_, log)| CompactionNeed::of(&log.rewrites()).beside);
+        logs.order_by_cached_key(|(_, log)| CompactionNeed::for_rewrites(&log.rewrites()).on_own_volume);
         logs
     }
 
@@ -325,11 +399,12 @@ impl RecoveryPlan {
     /// Checks whether a cleanup deletes something that only a backup can bring back and that Kafka would have kept.
     pub(crate) fn deletes_kept_data(&self) -> bool {
         self.partitions().any(|log| {
-            matches!(&log.verdict, Verdict::Delete(deletion) if match deletion.cost {
+            let Verdict::Delete(deletion) = &log.verdict else { return false };
+            match deletion.cost {
                 DeletionCost::Records | DeletionCost::Leftover(UsageKind::Foreign) => true,
                 DeletionCost::Stray => deletion.removes_dir,
                 _ => false,
-            })
+            }
         })
     }
 }
@@ -357,8 +432,8 @@ mod tests {
             new_len: (new * BLOCK).saturating_sub(1),
             is_disposable: false,
         };
-        let need = CompactionNeed::of(&blocks.iter().map(rewrite).collect::<Vec<_>>());
-        (need.beside / BLOCK, need.staged / BLOCK)
+        let need = CompactionNeed::for_rewrites(&blocks.iter().map(rewrite).collect::<Vec<_>>());
+        (need.on_own_volume / BLOCK, need.on_other_volume / BLOCK)
     }
 
     #[test]

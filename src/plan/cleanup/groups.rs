@@ -31,8 +31,8 @@ impl GroupCommits {
         if self.read.is_empty() && !self.has_no_groups() {
             return None;
         }
-        let known = self.committed.get(partition).into_iter().flatten();
-        let below = known.filter(|(_, committed)| **committed < start);
+        let commits = self.committed.get(partition).into_iter().flatten();
+        let below = commits.filter(|(_, committed)| **committed < start);
         let group_below = |(group, committed): (&String, &Offset)| GroupBelow {
             group: group.clone(),
             partition: partition.clone(),
@@ -45,25 +45,24 @@ impl GroupCommits {
         self.partitions == Some(0) && self.read.is_empty()
     }
 
-    /// Returns the placeholder for a cleanup that deletes no segments and so needs no commits.
+    /// Returns the empty value for a cleanup that deletes no segments and so needs no commits.
     pub(crate) fn skipped() -> Self {
         Self { is_unasked: true, ..Self::default() }
     }
 
     /// Describes which groups' commits are unknown. Returns `None` if all are known or if the commits were skipped.
-    pub(crate) fn gaps(&self) -> Option<String> {
+    pub(crate) fn gaps_text(&self) -> Option<String> {
         if self.is_unasked || self.has_no_groups() {
             return None;
         }
         let missing: Vec<i32> =
             (0..self.partitions.unwrap_or(0)).filter(|number| !self.read.contains(number)).collect();
         let why = self.unread.join("; ");
-        let of = match (self.read.is_empty(), self.partitions) {
+        let gap = match (self.read.is_empty(), self.partitions) {
             (true, _) if why.is_empty() => "no partition of __consumer_offsets is on this broker".to_owned(),
             (true, _) => "no partition of __consumer_offsets was read".to_owned(),
             (false, None) => format!(
-                "only partitions {} of __consumer_offsets are on this broker, and the total is \
-                 unknown",
+                "only partitions {} of __consumer_offsets are on this broker, and the total is unknown",
                 ranges(&self.read.iter().copied().collect::<Vec<_>>())
             ),
             (false, Some(_)) if missing.is_empty() && why.is_empty() => return None,
@@ -72,8 +71,7 @@ impl GroupCommits {
         };
         let why = if why.is_empty() { String::new() } else { format!(" ({why})") };
         Some(format!(
-            "{of}{why}, so groups coordinated by other brokers may also have offsets below the \
-             new log start"
+            "{gap}{why}, so groups coordinated by other brokers may also have offsets below the new log start"
         ))
     }
 }
@@ -92,8 +90,7 @@ fn ranges(numbers: &[i32]) -> String {
 /// Formats a short list of groups: `billing (at 120), audit (at 4) and 2 more`.
 pub(crate) fn groups_text(groups: &[GroupBelow]) -> String {
     const MAX_LISTED: usize = 6;
-    let named = groups.iter().map(|of| format!("{} (at {})", of.group, of.committed));
-    short_list(named, MAX_LISTED)
+    short_list(groups.iter().map(|below| format!("{} (at {})", below.group, below.committed)), MAX_LISTED)
 }
 
 #[cfg(test)]
@@ -130,18 +127,18 @@ mod tests {
     #[test]
     fn a_cluster_without_groups_has_no_unknown_group() {
         let none = GroupCommits { partitions: Some(0), ..GroupCommits::default() };
-        assert_eq!(none.gaps(), None);
+        assert_eq!(none.gaps_text(), None);
         assert_eq!(none.below(&TopicPartition::new("orders", 0), Offset(9)), Some(Vec::new()));
-        assert!(GroupCommits::default().gaps().is_some());
+        assert!(GroupCommits::default().gaps_text().is_some());
     }
 
     #[test]
     fn partitions_that_are_not_here_are_named() {
-        assert_eq!(commits(&[0, 1], Some(2)).gaps(), None);
-        let gaps = |read: &[i32], all| commits(read, all).gaps().unwrap();
+        assert_eq!(commits(&[0, 1], Some(2)).gaps_text(), None);
+        let gaps = |read: &[i32], all| commits(read, all).gaps_text().unwrap();
         assert!(gaps(&[1, 4], Some(8)).starts_with("partitions 0, 2-3, 5-7 of"));
         assert!(gaps(&[1, 2], None).starts_with("only partitions 1-2 of"));
         assert!(gaps(&[], Some(8)).starts_with("no partition of"));
-        assert_eq!(GroupCommits::skipped().gaps(), None);
+        assert_eq!(GroupCommits::skipped().gaps_text(), None);
     }
 }

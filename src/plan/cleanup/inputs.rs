@@ -45,7 +45,7 @@ impl StaleFiles {
     }
 
     /// Checks whether a cleanup may select these files. Stray dirs are deleted only on a request for strays.
-    pub(crate) fn is_offered(&self) -> bool {
+    pub(crate) fn is_selectable(&self) -> bool {
         self.proof == StaleProof::Proved && self.kind != UsageKind::StrayDirs
     }
 }
@@ -105,7 +105,7 @@ impl MirrorCopy {
 
 impl FreeableLog {
     /// Returns how many of the oldest segments can go without loss: past retention, deleted by the leader, or uploaded.
-    pub(crate) fn given_up(&self) -> usize {
+    pub(crate) fn lossless_count(&self) -> usize {
         self.segments.iter().take_while(|segment| segment.past_retention).count()
     }
 
@@ -134,22 +134,26 @@ impl FreeableLog {
 ///
 /// Compacted, tiered, internal and future logs have none. The active segment and segments that extend past the high
 /// watermark are excluded.
-pub(crate) fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetention) -> Option<FreeableLog> {
+pub(crate) fn freeable_closed_segments(
+    facts: &LogFacts,
+    limits: &RetentionLimits,
+    verdicts: &LogRetention,
+) -> Option<FreeableLog> {
     if is_protected(facts, limits) {
         return None;
     }
     let high_watermark = facts.high_watermark.offset()?;
-    let last = facts.segments.len().checked_sub(1)?;
+    let active_index = facts.segments.len().checked_sub(1)?;
     let mut segments = Vec::new();
-    for (index, (segment, judged)) in facts.segments.iter().zip(&judged.segments).enumerate() {
+    for (index, (segment, retention)) in facts.segments.iter().zip(&verdicts.segments).enumerate() {
         let Some(next_offset) = facts.next_offset(index) else { break };
-        if index == last || next_offset > high_watermark {
+        if index == active_index || next_offset > high_watermark {
             break;
         }
-        let past_retention = judged.verdict == RetentionVerdict::Delete;
+        let past_retention = retention.verdict == RetentionVerdict::Delete;
         segments.push(freeable_segment(segment, next_offset, past_retention));
     }
-    log_of(facts, segments)
+    freeable_log(facts, segments)
 }
 
 /// Returns the segments that the next retention pass deletes. The active segment is excluded: the broker deletes it
@@ -157,19 +161,14 @@ pub(crate) fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogR
 ///
 /// If the verdicts are not `certain` (what-if limits, or a clock that may be wrong), deleting the segments counts as
 /// data loss.
-pub(crate) fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: bool) -> Option<FreeableLog> {
-    let last = facts.segments.len().checked_sub(1)?;
-    let expired = facts
-        .segments
-        .iter()
-        .zip(&judged.segments)
-        .take_while(|(_, judged)| judged.verdict == RetentionVerdict::Delete);
-    let segments: Vec<FreeableSegment> = expired
-        .take(last)
-        .enumerate()
-        .filter_map(|(index, (segment, _))| Some(freeable_segment(segment, facts.next_offset(index)?, certain)))
-        .collect();
-    log_of(facts, segments)
+pub(crate) fn expired_segments(facts: &LogFacts, verdicts: &LogRetention, certain: bool) -> Option<FreeableLog> {
+    let active_index = facts.segments.len().checked_sub(1)?;
+    let expired =
+        verdicts.segments.iter().take_while(|retention| retention.verdict == RetentionVerdict::Delete).count();
+    let closed = facts.segments.iter().take(expired.min(active_index)).enumerate();
+    let segments =
+        closed.filter_map(|(index, segment)| Some(freeable_segment(segment, facts.next_offset(index)?, certain)));
+    freeable_log(facts, segments.collect())
 }
 
 /// Returns `closed` with the active segment of `log` added, or `None` if that must stay. It can go only if it has
@@ -182,21 +181,19 @@ pub(crate) fn with_active_segment(
     let facts = &log.facts;
     let (active, older) = facts.segments.split_last()?;
     let end = facts.log_end_offset?;
-    let is_settled = match facts.high_watermark {
+    let is_committed = match facts.high_watermark {
         HighWatermark::SoleInSync(offset) | HighWatermark::Reported(offset) => offset >= end,
-        // The checkpoint of a broker that died under load is always behind. An empty log cannot diverge from a leader.
+        // Ignore a checkpoint, which always lags after a crash under load. The emptied log cannot diverge anyway.
         HighWatermark::Checkpoint(_) => true,
         HighWatermark::Unknown => false,
     };
-    let is_next = closed.map_or(0, |log| log.segments.len()) == older.len();
+    let has_all_older = closed.map_or(0, |log| log.segments.len()) == older.len();
     let has_records = end > active.base_offset && end >= facts.log_start_offset;
-    if is_protected(facts, &log.limits) || !(is_settled && is_next && has_records) {
+    if is_protected(facts, &log.limits) || !(is_committed && has_all_older && has_records) {
         return None;
     }
     let segment = freeable_segment(active, end, is_expired);
-    let Some(mut all) = closed.cloned() else {
-        return log_of(facts, vec![segment]);
-    };
+    let Some(mut all) = closed.cloned() else { return freeable_log(facts, vec![segment]) };
     all.segments.push(segment);
     Some(all)
 }
@@ -223,8 +220,7 @@ fn freeable_segment(segment: &SegmentFacts, next_offset: Offset, past_retention:
     }
 }
 
-/// Wraps `segments` in a [`FreeableLog`], or returns `None` if there are none.
-fn log_of(facts: &LogFacts, segments: Vec<FreeableSegment>) -> Option<FreeableLog> {
+fn freeable_log(facts: &LogFacts, segments: Vec<FreeableSegment>) -> Option<FreeableLog> {
     (!segments.is_empty()).then(|| FreeableLog {
         log_dir: facts.log_dir.clone(),
         dir_name: facts.dir_name.clone(),
@@ -248,20 +244,19 @@ pub(crate) struct LeaderCopy {
     pub(crate) local_start: Offset,
     pub(crate) log_end: Offset,
     pub(crate) bytes: u64,
-    /// Whether `bytes` includes segments below the start, so that the catch-up is only an upper bound. The number of
-    /// records gives no better estimate, because the remaining ones can be far larger than the deleted ones.
+    /// Whether `bytes` includes segments below the log start offset that the leader has yet to remove. The bytes that a
+    /// follower must fetch may then be far fewer.
     pub(crate) counts_deleted: bool,
 }
 
 impl LeaderCopy {
-    /// Returns the log on the leader's own disk.
     pub(crate) fn log(&self) -> LeaderOnDisk {
         LeaderOnDisk { start: self.local_start, end: self.log_end, bytes: self.bytes }
     }
 
-    /// Marks the segments of `log` below the leader's log start offset as deletable without loss. `known` has the
+    /// Marks the segments of `log` below the leader's log start offset as deletable without loss. `deletable` has the
     /// segments that are deletable already. Returns the extended list, or `None` if no further segment is marked.
-    pub(crate) fn deleted_segments(&self, log: &RetainedLog, known: Option<&FreeableLog>) -> Option<FreeableLog> {
+    pub(crate) fn deleted_segments(&self, log: &RetainedLog, deletable: Option<&FreeableLog>) -> Option<FreeableLog> {
         let facts = &log.facts;
         if is_protected(facts, &log.limits) {
             return None;
@@ -270,17 +265,18 @@ impl LeaderCopy {
         let deleted = closed.take_while(|(_, next)| next.base_offset <= self.log_start);
         let mut segments: Vec<_> =
             deleted.map(|(segment, next)| freeable_segment(segment, next.base_offset, true)).collect();
-        let before = known.map_or(&[][..], |log| &log.segments);
-        let active = before.get(segments.len()).filter(|segment| segment.next_offset <= self.log_start);
+        let old_segments = deletable.map_or(&[][..], |log| &log.segments);
+        // The active segment counts too, if it is deletable and the leader has deleted all of its offsets.
+        let active = old_segments.get(segments.len()).filter(|segment| segment.next_offset <= self.log_start);
         segments.extend(active.map(|segment| FreeableSegment { past_retention: true, ..*segment }));
-        if segments.len() <= known.map_or(0, FreeableLog::given_up) {
+        if segments.len() <= deletable.map_or(0, FreeableLog::lossless_count) {
             return None;
         }
-        segments.extend(before.iter().skip(segments.len()));
-        match known {
-            // No mirror can still copy what the leader has deleted.
-            Some(known) => Some(FreeableLog { segments, ..known.clone() }),
-            None => log_of(facts, segments),
+        segments.extend(old_segments.iter().skip(segments.len()));
+        match deletable {
+            // The mirrors are not checked again, because none can still copy what the leader has deleted.
+            Some(deletable) => Some(FreeableLog { segments, ..deletable.clone() }),
+            None => freeable_log(facts, segments),
         }
     }
 }
@@ -300,5 +296,5 @@ pub(crate) fn uploaded_segments(
         .take_while(|(_, next)| next.base_offset <= until)
         .take(max_segments)
         .map(|(segment, next)| freeable_segment(segment, next.base_offset, true));
-    log_of(facts, segments.collect())
+    freeable_log(facts, segments.collect())
 }

@@ -13,10 +13,8 @@
 //!
 //! It never deletes single segments of compacted or internal logs, or closed segments past the high watermark.
 
-mod backup;
 mod cleaner;
 mod deletion;
-mod dir_deletion;
 mod groups;
 mod inputs;
 mod remedy;
@@ -24,25 +22,27 @@ mod request;
 mod selection;
 mod served;
 
-pub(crate) use backup::{BackupObstacle, BackupSize, BackupVolume, CleanupBackup};
 pub(crate) use cleaner::{
     CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, FirstRuns, TombstoneAmount, Tombstones,
-    cleaned_record_bytes, cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
+    cleaned_record_bytes, cleaner_wait_ms, expected_kept, max_missing_for_copy, missing_for_begun_runs,
 };
 pub(crate) use deletion::{
-    Compaction, CompactionNeed, DeletionCost, DeletionTotals, SegmentRewrite, finishing_step, guard_name,
-    guarded_segment, is_outside_dir, outside_name, synced_step, unfinished_compaction,
+    Compaction, CompactionNeed, DeletionCost, DeletionPiece, DeletionTotals, DirDeletion, SegmentRewrite,
+    finishing_step, guard_name, guarded_segment, is_outside_dir, outside_name, synced_step, unfinished_compaction,
 };
-pub(crate) use dir_deletion::{DeletionPiece, DirDeletion};
 pub(crate) use groups::groups_text;
 pub(crate) use inputs::{
-    LeaderCopy, MirrorCopy, StaleFiles, freeable, past_retention, uploaded_segments, with_active_segment,
+    LeaderCopy, MirrorCopy, StaleFiles, expired_segments, freeable_closed_segments, uploaded_segments,
+    with_active_segment,
 };
 pub(crate) use remedy::{
     Also, FileInUse, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, Remedy, RemedyAction, RollEffect, RowName,
     VolumeRemedies, can_shorten, shorter_retention, single_moves,
 };
-pub(crate) use request::{BackupChoice, Choices, CleanupRequest, MarkedRow, VolumeGoal};
+pub(crate) use request::{
+    BackupChoice, BackupObstacle, BackupSize, BackupVolume, Choices, CleanupBackup, CleanupRequest, MarkedRow,
+    VolumeGoal,
+};
 pub(crate) use selection::{
     Candidates, CleanupPlan, Marks, RecordRisk, SelectedSegments, Selection, SelectionObstacle, VolumeList, VolumePart,
     plan_cleanup,

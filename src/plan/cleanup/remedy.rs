@@ -11,12 +11,12 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use super::inputs::is_protected;
-use super::{Compaction, DeleteDelay, DeletionCost, DirDeletion, past_retention};
+use super::{Compaction, DeleteDelay, DeletionCost, DirDeletion, expired_segments};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::{RetainedLog, WhatIf, is_internal, plan_retention};
-use crate::plan::volumes::{CleanerChange, Fit, SizeLimit, VolumeChange};
+use crate::plan::volumes::{CleanerChange, SizeLimit, TimeLimitFit, VolumeChange};
 use crate::plan::{AdminRequest, Class};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
@@ -72,7 +72,8 @@ pub(crate) struct Remedy {
 pub(crate) enum RemedyAction {
     /// Deletes stale files or the oldest segments of a partition dir.
     Delete(Box<DirDeletion>),
-    /// Deletes what these shorter retention limits would delete from a topic. It needs a cleanup of its own.
+    /// Deletes what these shorter retention limits would delete from a topic. It cannot be selected with other rows,
+    /// because it is a separate command, `cleanup --past-retention`.
     Shorten { topic: String, limits: WhatIf },
     /// Deletes the backup of an applied plan.
     Backup { plan: String, dir: PathBuf, at: Timestamp },
@@ -103,7 +104,7 @@ pub(crate) enum RemedyAction {
         log_dir: PathBuf,
         compaction: Arc<Compaction>,
         /// The bytes that its volume must gain before the records that stay have room.
-        lacks: u64,
+        missing_room: u64,
     },
     /// Empties a follower replica, which Kafka then fetches again.
     Replica {
@@ -117,7 +118,7 @@ pub(crate) enum RemedyAction {
     Balance(Vec<PlannedMove>),
     /// Sets `local.retention.bytes` of a tiered topic.
     LocalRetention { topic: String, bytes: u64 },
-    /// Closes the active segments, so that compaction and retention reach them.
+    /// Rolls (closes) the active segments, so that compaction and retention reach them.
     Roll {
         topic: String,
         /// A lower `segment.bytes`, if the segments are too large for the volume.
@@ -134,7 +135,7 @@ pub(crate) enum RemedyAction {
     /// Gives a compacted topic the settings with which it and the cleaner's copies fit the volume.
     KeepCompacted { topic: String, change: CleanerChange },
     /// Shortens `retention.ms` of the large topics by the same share.
-    Fit(Fit),
+    Fit(TimeLimitFit),
     /// Sets `retention.bytes`.
     Retention(SizeLimit),
     /// Deletes the records of each partition before its offset.
@@ -157,7 +158,7 @@ impl Remedy {
     }
 
     /// Returns `others`, followed by one row for each deletion. That is the list of a volume that no broker serves.
-    pub(crate) fn list(mut others: Vec<Self>, deletions: Vec<DirDeletion>) -> Vec<Self> {
+    pub(crate) fn list_with_deletions(mut others: Vec<Self>, deletions: Vec<DirDeletion>) -> Vec<Self> {
         for deletion in deletions {
             let marked = deletion.marked;
             others.push_mut(Self::new(RemedyAction::Delete(Box::new(deletion)), 0)).mark_pieces(marked);
@@ -169,7 +170,8 @@ impl Remedy {
         if let RemedyAction::Delete(deletion) = &self.action { Some(deletion) } else { None }
     }
 
-    /// Marks the first `count` segments or groups of stale files of a deletion. Any other remedy stays as it is.
+    /// Marks the first `count` segments or groups of stale files of a deletion. With none marked, `freed` shows what
+    /// all of them would free. Any other remedy stays as it is.
     pub(crate) fn mark_pieces(&mut self, count: usize) {
         let RemedyAction::Delete(deletion) = &mut self.action else { return };
         deletion.marked = count.min(deletion.pieces.len());
@@ -187,7 +189,7 @@ impl Remedy {
     }
 
     /// Returns the value of `--also` that lets an automatic selection take it, if there is one.
-    pub(crate) fn also(&self) -> Option<Also> {
+    pub(crate) fn also_kind(&self) -> Option<Also> {
         match self.action {
             RemedyAction::Backup { .. } => Some(Also::Backups),
             RemedyAction::Compact { .. } => Some(Also::Compaction),
@@ -199,7 +201,7 @@ impl Remedy {
 
     /// Returns the log dir and the partition that a move or an emptied replica removes completely. Nothing else of that
     /// partition can be selected with it.
-    pub(crate) fn partition(&self) -> Option<(&Path, &TopicPartition)> {
+    pub(crate) fn removed_partition(&self) -> Option<(&Path, &TopicPartition)> {
         match &self.action {
             RemedyAction::Move { partition, from, .. } => Some((from, partition)),
             RemedyAction::Replica { partition, log_dir, .. } => Some((log_dir, partition)),
@@ -208,8 +210,8 @@ impl Remedy {
     }
 
     /// Checks whether it removes all records of the directory `dir_name` from `log_dir`.
-    pub(crate) fn takes(&self, log_dir: &Path, dir_name: &str) -> bool {
-        self.partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
+    pub(crate) fn removes_dir(&self, log_dir: &Path, dir_name: &str) -> bool {
+        self.removed_partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
     }
 
     /// Checks whether it deletes files that may be another program's data. No next step selects such a remedy.
@@ -235,8 +237,8 @@ impl Remedy {
     }
 
     /// Returns the bytes that its volume must gain before it can run.
-    pub(crate) fn lacks(&self) -> u64 {
-        if let RemedyAction::Compact { lacks, .. } = self.action { lacks } else { 0 }
+    pub(crate) fn missing_room(&self) -> u64 {
+        if let RemedyAction::Compact { missing_room, .. } = self.action { missing_room } else { 0 }
     }
 
     pub(crate) fn is_move(&self) -> bool {
@@ -248,8 +250,9 @@ impl Remedy {
         matches!(self.action, RemedyAction::Files { .. } | RemedyAction::Backup { .. })
     }
 
-    /// Returns its place in the list of a volume that is not served, from 1 for the least loss to 6 for valid records.
-    pub(crate) fn order(&self) -> u8 {
+    /// Ranks it by what it loses, from 1 (nothing) to 6 (valid records), for a volume that is not served. The JSON of
+    /// `krescue cleanup` shows the number, so it must not change.
+    pub(crate) fn loss_rank(&self) -> u8 {
         match &self.action {
             RemedyAction::Delete(deletion) => match deletion.cost {
                 DeletionCost::Leftover(_) => 1,
@@ -265,13 +268,14 @@ impl Remedy {
         }
     }
 
-    /// Returns its sort key in the list of a volume that is not served. Compactions follow the expired segments.
-    pub(crate) fn group(&self) -> (u8, bool) {
-        (self.order(), self.is_compaction())
+    /// Returns the key that sorts the list of a volume that is not served, and splits it into sections. Compactions
+    /// share rank 3 with the expired segments, so the flag gives them a section of their own after those.
+    pub(crate) fn section_key(&self) -> (u8, bool) {
+        (self.loss_rank(), self.is_compaction())
     }
 
-    /// Returns its place in the list of a served volume.
-    pub(super) fn order_of_loss(&self) -> u8 {
+    /// Ranks it by what it loses, for a served volume. The number only sorts that list, least loss first.
+    pub(super) fn served_loss_rank(&self) -> u8 {
         match self.action {
             RemedyAction::Files { .. } | RemedyAction::Backup { .. } => 0,
             RemedyAction::Balance(_)
@@ -303,7 +307,7 @@ impl Remedy {
         matches!(self.action, RemedyAction::KeepCompacted { .. })
     }
 
-    /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
+    /// Returns its request to a running broker, or `None` if krescue applies it by changing files itself.
     pub(crate) fn request(&self) -> Option<AdminRequest> {
         let setting = |key: &str, value: &dyn ToString| (key.to_owned(), value.to_string());
         let (topic, set) = match &self.action {
@@ -342,19 +346,19 @@ impl Remedy {
     }
 
     /// Adds what it frees or limits to `change`, from which the forecast shows the volume after the selected remedies.
-    pub(crate) fn added_to(&self, mut change: VolumeChange) -> VolumeChange {
+    pub(crate) fn add_to_forecast(&self, mut change: VolumeChange) -> VolumeChange {
         match &self.action {
             RemedyAction::Fit(fit) => change = fit.change(),
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::DeleteRecords(_) => change.records += self.freed,
-            _ if self.hastens_kafka() => change.records += self.freed,
+            RemedyAction::DeleteRecords(_) => change.deleted_record_bytes += self.freed,
+            _ if self.hastens_kafka() => change.deleted_record_bytes += self.freed,
             RemedyAction::Move { partition, .. } => {
-                change.files += self.freed;
+                change.freed_file_bytes += self.freed;
                 change.moved = Some(partition.to_string());
             }
-            _ => change.files += self.gain(),
+            _ => change.freed_file_bytes += self.gain(),
         }
         change
     }
@@ -378,7 +382,7 @@ impl Remedy {
         }
     }
 
-    pub(crate) fn fit(&self) -> Option<&Fit> {
+    pub(crate) fn fit(&self) -> Option<&TimeLimitFit> {
         if let RemedyAction::Fit(fit) = &self.action { Some(fit) } else { None }
     }
 
@@ -393,7 +397,6 @@ impl Remedy {
         }
     }
 
-    /// Returns the one topic that it changes.
     pub(crate) fn topic(&self) -> Option<&str> {
         match &self.action {
             RemedyAction::Move { partition, .. }
@@ -421,14 +424,14 @@ impl Remedy {
     /// Checks whether it is known to free space and to lose nothing that is needed.
     pub(crate) fn is_harmless(&self) -> bool {
         match &self.action {
-            // Internal topics have few keys.
+            // A roll must be known to free space. Internal topics have few keys, so compaction always shrinks them.
             RemedyAction::Roll { topic, effect, .. } => *effect == RollEffect::Shrinks || is_internal(topic),
             _ => !self.loses_records() && !self.may_be_needed(),
         }
     }
 
     /// Returns the name that selects it in a cleanup. A change to the running cluster has a command of its own.
-    pub(crate) fn name(&self) -> Option<RowName> {
+    pub(crate) fn row_name(&self) -> Option<RowName> {
         Some(match &self.action {
             RemedyAction::Backup { plan, .. } => RowName::Backup(plan.chars().take(HASH_DIGITS).collect()),
             RemedyAction::Files { dir, names, kind, .. } => match (kind, names.first()) {
@@ -443,14 +446,14 @@ impl Remedy {
     }
 }
 
-impl Fit {
+impl TimeLimitFit {
     /// Returns the request that gives each topic of this fit its shorter `retention.ms`, or `None` if none gets one.
     pub(crate) fn request(&self) -> Option<AdminRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-            let allowed = self.segment_bytes.map(|bytes| bytes.max(topic.min_segment_bytes));
-            let smaller = allowed.filter(|bytes| *bytes < topic.segment_bytes);
-            set.extend(smaller.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
+            let valid_size = self.segment_bytes.map(|bytes| bytes.max(topic.min_segment_bytes));
+            let smaller_size = valid_size.filter(|bytes| *bytes < topic.segment_bytes);
+            set.extend(smaller_size.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
             (topic.name.clone(), set)
         });
         let topics: Vec<_> = topics.collect();
@@ -470,22 +473,21 @@ pub(crate) struct FileInUse {
 pub(crate) struct VolumeRemedies {
     /// The remedies, the largest of each kind first.
     pub(crate) remedies: Vec<Remedy>,
-    /// The largest file in use on the volume.
     pub(crate) file_in_use: Option<FileInUse>,
     /// What the log dirs on other volumes can take, one log dir for each volume.
-    pub(crate) rooms: Vec<MoveDestination>,
+    pub(crate) destinations: Vec<MoveDestination>,
     pub(crate) budget: VolumeBudget,
     /// The partitions of which no other broker is known to have an in-sync copy.
-    pub(crate) sole: BTreeSet<TopicPartition>,
+    pub(crate) sole_copies: BTreeSet<TopicPartition>,
     /// The base offsets of the active segments that can be deleted.
-    pub(crate) active: BTreeMap<TopicPartition, Offset>,
+    pub(crate) active_bases: BTreeMap<TopicPartition, Offset>,
     /// The partitions whose leader has already deleted some of their segments.
     pub(crate) deleted_by_leader: BTreeSet<TopicPartition>,
-    /// The size of the compacted partitions that could have rows, if a check had read their keys.
+    /// The size of the compacted partitions that have no `Compact` remedy only because their keys were not read.
     pub(crate) unread_compacted_bytes: u64,
 }
 
-/// The name of a row.
+/// The name by which the command line selects a row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RowName {
     /// The stale files of a partition dir.
@@ -517,29 +519,31 @@ impl fmt::Display for RowName {
     }
 }
 
+impl RowName {
+    fn parse(text: &str) -> Option<Self> {
+        let (kind, name) = text.split_once(':').filter(|(_, name)| !name.is_empty())?;
+        Some(match kind {
+            "stale" => Self::Stale(name.to_owned()),
+            "backup" => Self::Backup(name.chars().take(HASH_DIGITS).collect()),
+            "file" => Self::File(name.to_owned()),
+            "logs" => Self::Logs(name.to_owned()),
+            "compact" => Self::Compact(name.to_owned()),
+            "move" => Self::Move(name.to_owned()),
+            "replica" => Self::Replica(name.to_owned()),
+            "segments" => {
+                let (name, count) = name.rsplit_once(':')?;
+                Self::Segments(name.to_owned(), count.parse().ok().filter(|count| *count > 0)?)
+            }
+            _ => return None,
+        })
+    }
+}
+
 impl FromStr for RowName {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parts = text.split_once(':').filter(|(_, name)| !name.is_empty());
-        let parsed = parts.and_then(|(kind, name)| {
-            let owned = name.to_owned();
-            Some(match kind {
-                "stale" => Self::Stale(owned),
-                "backup" => Self::Backup(name.chars().take(HASH_DIGITS).collect()),
-                "file" => Self::File(owned),
-                "logs" => Self::Logs(owned),
-                "compact" => Self::Compact(owned),
-                "move" => Self::Move(owned),
-                "replica" => Self::Replica(owned),
-                "segments" => {
-                    let (name, count) = name.rsplit_once(':')?;
-                    Self::Segments(name.to_owned(), count.parse().ok().filter(|count| *count > 0)?)
-                }
-                _ => return None,
-            })
-        });
-        parsed.ok_or_else(|| {
+        Self::parse(text).ok_or_else(|| {
             "expected a name from the ROW column of cleanup --free, such as move:orders-1, segments:orders-1:3 or \
              file:/data1/java_pid7.hprof"
                 .to_owned()
@@ -547,38 +551,39 @@ impl FromStr for RowName {
     }
 }
 
-/// Checks whether a shorter retention of `log` may be suggested to free the log dirs `on`.
-pub(crate) fn can_shorten(log: &RetainedLog, on: &[PathBuf]) -> bool {
-    on.contains(&log.facts.log_dir) && log.limits.policy.deletes() && !is_protected(&log.facts, &log.limits)
+/// Checks whether a shorter retention of `log` may be suggested to free `log_dirs`.
+pub(crate) fn can_shorten(log: &RetainedLog, log_dirs: &[PathBuf]) -> bool {
+    log_dirs.contains(&log.facts.log_dir) && log.limits.policy.deletes() && !is_protected(&log.facts, &log.limits)
 }
 
 /// Halves `retention.ms` of one topic, rounded to hours or minutes, until that frees `target` more bytes than now. If no
 /// value does, the one that frees the most is suggested.
 pub(crate) fn shorter_retention(logs: &[RetainedLog], now: Timestamp, target: u64) -> Option<Remedy> {
-    let freed = |overrides: WhatIf| -> u64 {
-        let of_log = |log: &RetainedLog| {
+    let freed_with = |overrides: WhatIf| -> u64 {
+        let freed_of_log = |log: &RetainedLog| {
             let limits = log.limits.what_if(overrides);
-            let judged = plan_retention(&log.facts, &limits, now);
-            past_retention(&log.facts, &judged, true).map_or(0, |expired| expired.freed_by(usize::MAX))
+            let verdicts = plan_retention(&log.facts, &limits, now);
+            // `true` takes the verdicts as certain, and `usize::MAX` counts all expired segments.
+            expired_segments(&log.facts, &verdicts, true).map_or(0, |expired| expired.freed_by(usize::MAX))
         };
-        logs.iter().map(of_log).sum()
+        logs.iter().map(freed_of_log).sum()
     };
     let segments = logs.iter().flat_map(|log| &log.facts.segments);
-    let oldest = segments.map(|segment| now.0.saturating_sub(segment.largest_timestamp.0)).max()?;
+    let oldest_age_ms = segments.map(|segment| now.0.saturating_sub(segment.largest_timestamp.0)).max()?;
     let current_ms = logs.iter().map(|log| log.config.retention_ms.value);
     let current_ms = current_ms.filter(|ms| *ms > 0).min().unwrap_or(i64::MAX);
-    let already = freed(WhatIf::default());
-    let mut ms = current_ms.min(oldest);
+    let freed_now = freed_with(WhatIf::default());
+    let mut ms = current_ms.min(oldest_age_ms);
     let mut best = None;
     while ms > MINUTE_MS {
         ms /= 2;
         let unit = if ms >= 2 * HOUR_MS { HOUR_MS } else { MINUTE_MS };
         let limits = WhatIf { retention_ms: Some((ms / unit).max(1) * unit), retention_bytes: None };
-        let more = freed(limits).saturating_sub(already);
-        if best.is_none_or(|(known, _)| more > known) {
-            best = Some((more, limits));
+        let gain = freed_with(limits).saturating_sub(freed_now);
+        if best.is_none_or(|(best_gain, _)| gain > best_gain) {
+            best = Some((gain, limits));
         }
-        if more >= target {
+        if gain >= target {
             break;
         }
     }
@@ -607,33 +612,27 @@ pub(crate) struct MoveDestination {
 /// Returns partitions that could move to the destination with the most free space.
 ///
 /// Those that free `target` bytes alone come first, smallest first. The others that fit follow, largest first. A
-/// partition is skipped unless `is_known` says that its other replicas are known.
+/// partition is skipped if `has_known_replicas` rejects it.
 pub(crate) fn single_moves(
     partitions: &[PartitionBytes],
     destinations: &[MoveDestination],
     target: u64,
-    is_known: impl Fn(&TopicPartition) -> bool,
+    has_known_replicas: impl Fn(&TopicPartition) -> bool,
 ) -> Vec<Remedy> {
-    let Some(destination) = destinations.iter().max_by_key(|destination| destination.bytes) else {
-        return Vec::new();
-    };
-    let fits = |of: &&PartitionBytes| of.allocated > 0 && of.allocated <= destination.bytes;
+    let Some(destination) = destinations.iter().max_by_key(|destination| destination.bytes) else { return Vec::new() };
+    let fits = |source: &&PartitionBytes| source.allocated > 0 && source.allocated <= destination.bytes;
     let mut fitting: Vec<&PartitionBytes> = partitions.iter().filter(fits).collect();
-    fitting.order_by_key(|of| {
-        let enough = of.allocated >= target;
-        let rank = if enough { of.allocated } else { u64::MAX - of.allocated };
-        (!enough, rank, of.partition.clone())
+    fitting.order_by_key(|source| {
+        let is_enough = source.allocated >= target;
+        let rank = if is_enough { source.allocated } else { u64::MAX - source.allocated };
+        (!is_enough, rank, source.partition.clone())
     });
-    let remedy = |source: &PartitionBytes| {
-        let action = RemedyAction::Move {
-            partition: source.partition.clone(),
-            from: source.log_dir.clone(),
-            to: destination.dir.clone(),
-            catch_up: 0,
-        };
-        Remedy::new(action, source.allocated)
-    };
-    fitting.into_iter().filter(|source| is_known(&source.partition)).take(MAX_SUGGESTIONS).map(remedy).collect()
+    let sources = fitting.into_iter().filter(|source| has_known_replicas(&source.partition));
+    let moves = sources.take(MAX_SUGGESTIONS).map(|source| {
+        let PartitionBytes { log_dir: from, partition, allocated } = source.clone();
+        Remedy::new(RemedyAction::Move { partition, from, to: destination.dir.clone(), catch_up: 0 }, allocated)
+    });
+    moves.collect()
 }
 
 #[cfg(test)]

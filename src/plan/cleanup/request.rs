@@ -2,12 +2,15 @@
 //!
 //! A *remedy* is one way to free space, such as deleting old segments or moving a partition. Each is a *row* in the
 //! cleanup's list. A request names rows (it *marks* them), a kind of data, or an amount for krescue to select.
+//!
+//! The file also decides whether the cleanup keeps a backup, which is a copy of the deleted files in the quarantine
+//! dir. A backup on the volume that is being freed would use up the gain, so only another volume has room for it.
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use super::{Also, BackupSize, RowName};
+use super::{Also, RowName};
 use crate::log::UsageKind;
 use crate::plan::retention::WhatIf;
 use crate::plan::volumes::TopicChoices;
@@ -17,24 +20,23 @@ use crate::plan::volumes::TopicChoices;
 pub struct CleanupRequest {
     pub(crate) goal: CleanupGoal,
     /// A log dir on the volume to be freed; `None` means all log dirs.
-    pub(crate) on: Option<PathBuf>,
+    pub(crate) volume_dir: Option<PathBuf>,
     /// Whether deleted files are kept for an undo.
-    pub(crate) copies: BackupChoice,
+    pub(crate) backup: BackupChoice,
     pub(crate) choices: Choices,
-    /// Whether the broker keeps running. The plan then covers only the volume of `on`, which the broker must have taken
-    /// offline unless the plan deletes no file of Kafka.
+    /// Whether the broker keeps running. The plan then covers only the volume of `volume_dir`, which the broker must
+    /// have taken offline unless the plan deletes no file of Kafka.
     pub(crate) beside_broker: bool,
 }
 
 impl CleanupRequest {
     /// Returns the request for all log dirs of a stopped broker, with a backup.
     pub(crate) fn new(goal: CleanupGoal) -> Self {
-        Self { goal, on: None, copies: BackupChoice::Kept, choices: Choices::default(), beside_broker: false }
+        Self { goal, volume_dir: None, backup: BackupChoice::Kept, choices: Choices::default(), beside_broker: false }
     }
 
-    /// Returns the request for `bytes` on the volume of the log dir `dir`.
     pub(crate) fn for_amount(dir: &Path, bytes: u64) -> Self {
-        Self { on: Some(dir.to_owned()), ..Self::new(CleanupGoal::Free(bytes)) }
+        Self { volume_dir: Some(dir.to_owned()), ..Self::new(CleanupGoal::Free(bytes)) }
     }
 
     /// Returns the request for these rows, and for nothing else.
@@ -81,7 +83,6 @@ impl CleanupGoal {
         self.amount().is_some()
     }
 
-    /// Checks whether retention limits decide what is deleted.
     pub(crate) fn is_by_retention(&self) -> bool {
         matches!(self, Self::PastRetention(_) | Self::Shorten { .. })
     }
@@ -122,8 +123,8 @@ pub(crate) enum BackupChoice {
 
 impl BackupChoice {
     /// Returns the default choice: a backup, unless it is known not to fit.
-    pub(crate) fn proposed_for(room: BackupSize) -> Self {
-        if room.fits() { Self::Kept } else { Self::None }
+    pub(crate) fn proposed_for(size: BackupSize) -> Self {
+        if size.fits() { Self::Kept } else { Self::None }
     }
 }
 
@@ -147,11 +148,11 @@ pub(crate) struct Choices {
 impl Choices {
     /// Checks whether the operator has kept the valid records of `topic` out of the selection.
     pub(crate) fn spares(&self, topic: &str) -> bool {
+        // In `topics`, `false` marks a topic that must keep its records.
         self.topic.as_ref().is_some_and(|only| only != topic) || self.topics.get(topic) == Some(&false)
     }
 
-    /// Returns the choices that allow every automatic remedy.
-    pub(crate) fn all(is_lossless: bool) -> Self {
+    pub(crate) fn with_all_remedies(is_lossless: bool) -> Self {
         Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
     }
 
@@ -175,5 +176,96 @@ impl fmt::Display for VolumeGoal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let topic = self.topic.as_ref().map_or_default(|topic| format!(",{topic}"));
         write!(f, "{}{topic}:{}", self.bytes, self.dir.display())
+    }
+}
+
+/// The volume that holds the quarantine. `log_dirs` are the log dirs on that same volume.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct BackupVolume {
+    /// The free bytes; 0 without a quarantine.
+    pub(crate) free: u64,
+    pub(crate) log_dirs: Vec<PathBuf>,
+}
+
+impl BackupVolume {
+    /// Checks whether a backup would use up what deletions in the `freed` log dirs gain.
+    pub(crate) fn shares_volume_with(&self, freed: impl IntoIterator<Item: AsRef<Path>>) -> bool {
+        freed.into_iter().any(|dir| self.log_dirs.iter().any(|log_dir| log_dir == dir.as_ref()))
+    }
+
+    /// Returns the bytes that the backup of deletions in the `freed` log dirs may take.
+    pub(crate) fn space_for(&self, freed: impl IntoIterator<Item: AsRef<Path>>) -> u64 {
+        if self.shares_volume_with(freed) { 0 } else { self.free }
+    }
+}
+
+/// What a backup would hold, and the room for it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct BackupSize {
+    pub(crate) bytes: u64,
+    /// The free bytes of a quarantine on another volume; `None` until they are known.
+    pub(crate) space: Option<u64>,
+}
+
+impl BackupSize {
+    pub(crate) fn fits(self) -> bool {
+        self.space.is_none_or(|space| space > self.bytes)
+    }
+}
+
+/// The facts that decide about the backup of a cleanup. They come from a form's selection or the planner's draft.
+#[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct CleanupBackup {
+    /// Whether the operator must give up the backup explicitly.
+    pub(crate) needs_waiver: bool,
+    /// Whether the cleanup deletes something that only a backup can bring back and that Kafka would have kept.
+    pub(crate) deletes_kept_data: bool,
+    /// Whether the cleanup moves or compacts a partition.
+    pub(crate) has_no_undo: bool,
+    /// Whether the quarantine can take the backup without using up what the cleanup frees.
+    pub(crate) has_room: bool,
+}
+
+/// Why a cleanup can neither keep its backup nor silently go without it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BackupObstacle {
+    /// A plan with a move or a compaction cannot be undone.
+    NoUndo,
+    NoRoom,
+}
+
+impl CleanupBackup {
+    /// Returns whether a cleanup with a quarantine keeps a backup there. It fails if no backup is possible, and the
+    /// operator must first agree to go without one.
+    pub(crate) fn is_kept(self) -> Result<bool, BackupObstacle> {
+        match self {
+            Self { has_no_undo: true, deletes_kept_data: true, .. } => Err(BackupObstacle::NoUndo),
+            Self { has_no_undo: true, .. } => Ok(false),
+            Self { has_room: false, needs_waiver: true, .. } => Err(BackupObstacle::NoRoom),
+            Self { has_room, .. } => Ok(has_room),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STALE_FILES: CleanupBackup =
+        CleanupBackup { needs_waiver: false, deletes_kept_data: false, has_no_undo: false, has_room: true };
+    const RECORDS: CleanupBackup = CleanupBackup { needs_waiver: true, deletes_kept_data: true, ..STALE_FILES };
+
+    #[test]
+    fn without_room_only_a_backup_that_is_not_needed_is_dropped() {
+        assert_eq!([STALE_FILES, RECORDS].map(CleanupBackup::is_kept), [Ok(true), Ok(true)]);
+        assert_eq!(CleanupBackup { has_room: false, ..STALE_FILES }.is_kept(), Ok(false));
+        assert_eq!(CleanupBackup { has_room: false, ..RECORDS }.is_kept(), Err(BackupObstacle::NoRoom));
+    }
+
+    #[test]
+    fn a_move_drops_the_backup_unless_kept_data_is_deleted_too() {
+        assert_eq!(CleanupBackup { has_no_undo: true, needs_waiver: true, ..STALE_FILES }.is_kept(), Ok(false));
+        assert_eq!(CleanupBackup { has_no_undo: true, ..RECORDS }.is_kept(), Err(BackupObstacle::NoUndo));
     }
 }

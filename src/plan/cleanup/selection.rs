@@ -6,24 +6,27 @@
 //!
 //! The *candidates* are all rows that could be selected: stale files, the oldest segments of each log, and the other
 //! *remedies*, such as moves and compactions. The *marks* are the rows that the operator has selected. The selection
-//! adds rows to those until the volume gains the requested bytes.
+//! adds rows to those until the volume gains the requested bytes. `Choices` are the operator's limits: `also` allows
+//! kinds of remedies, `is_lossless` forbids deleting valid records, and `spares` forbids it for one topic.
+//!
+//! A row's `freed` bytes are free at once. Its *gain* is what the volume has more once the broker has caught up: a move
+//! also takes the partition's catch-up writes elsewhere, and an emptied replica is fetched again.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::inputs::is_protected;
-use super::remedy::{Also, RowName};
 use super::{
-    Choices, CleanupGoal, DeletionCost, FreeableLog, FreeableSegment, GroupCommits, MarkedRow, MoveDestination, Remedy,
-    RemedyAction, StaleFiles, StaleProof, VolumeGoal, VolumeRemedies,
+    Also, Choices, CleanupGoal, DeletionCost, FreeableLog, FreeableSegment, GroupCommits, MarkedRow, MoveDestination,
+    Remedy, RemedyAction, RowName, StaleFiles, StaleProof, VolumeGoal, VolumeRemedies,
 };
 use crate::log::UsageKind;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::{PolicyEvidence, RetainedLog};
 use crate::terms::{Offset, Order as _, Timestamp, TopicPartition};
 
-/// Everything that can be selected: stale files, the oldest segments of `logs`, and the remedies in `others`.
+/// Everything that can be selected: stale files, the oldest segments of `logs`, and the remedies in `volume`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Candidates<'a> {
     pub(crate) stale: &'a [StaleFiles],
@@ -31,7 +34,7 @@ pub(crate) struct Candidates<'a> {
     /// The partitions whose deletable segments are in tiered storage.
     pub(crate) uploaded: &'a BTreeSet<TopicPartition>,
     pub(crate) groups: &'a GroupCommits,
-    pub(crate) others: &'a VolumeRemedies,
+    pub(crate) volume: &'a VolumeRemedies,
 }
 
 /// The rows that are selected before the automatic selection begins, by their indexes in [`Candidates`].
@@ -58,9 +61,8 @@ impl Selection {
         self.remedies.iter().filter(|remedy| remedy.is_marked)
     }
 
-    /// Returns the kinds of the marked remedies.
-    pub(crate) fn also(&self) -> BTreeSet<Also> {
-        self.marked().filter_map(Remedy::also).collect()
+    pub(crate) fn also_kinds(&self) -> BTreeSet<Also> {
+        self.marked().filter_map(Remedy::also_kind).collect()
     }
 
     pub(crate) fn deletes_records(&self) -> bool {
@@ -72,7 +74,7 @@ impl Selection {
     }
 
     /// Subtracts the selected moves from the free space of their destinations, before the next volume selects its own.
-    pub(crate) fn occupy(&self, rooms: &mut [MoveDestination]) {
+    pub(crate) fn reserve_destinations(&self, rooms: &mut [MoveDestination]) {
         for remedy in self.marked() {
             if let RemedyAction::Move { to, .. } = &remedy.action
                 && let Some(room) = rooms.iter_mut().find(|room| room.dir == *to)
@@ -116,13 +118,12 @@ impl CleanupPlan {
         self.segments.get(&index).map_or(0, |segments| segments.count)
     }
 
-    /// Returns the highest cost of each log's deleted segments.
     pub(crate) fn costs(&self) -> impl Iterator<Item = DeletionCost> {
         self.segments.values().map(|segments| segments.cost)
     }
 
-    /// Returns the cost of the segments of log `index` that are marked as past retention.
-    pub(crate) fn harmless_cost(&self, index: usize) -> DeletionCost {
+    /// Returns the cost of those segments of log `index` that can be deleted without loss.
+    pub(crate) fn lossless_cost(&self, index: usize) -> DeletionCost {
         if self.uploaded.contains(&index) { DeletionCost::Uploaded } else { DeletionCost::PastRetention }
     }
 }
@@ -159,7 +160,9 @@ impl<'a> Candidates<'a> {
     pub(crate) fn risk(&self, partition: &TopicPartition, end: Offset) -> RecordRisk {
         let commits = self.groups.committed.get(partition);
         let slowest = commits.and_then(|groups| groups.values().min());
-        match (self.others.sole.contains(partition), slowest.is_some_and(|committed| *committed >= end)) {
+        let is_read = slowest.is_some_and(|committed| *committed >= end);
+        let is_sole_copy = self.volume.sole_copies.contains(partition);
+        match (is_sole_copy, is_read) {
             (false, true) => RecordRisk::Read,
             (false, false) => RecordRisk::Unread,
             (true, true) => RecordRisk::SoleCopyRead,
@@ -171,31 +174,34 @@ impl<'a> Candidates<'a> {
     ///
     /// Records that every consumer group has read are deleted first. If the volume filled because all topics grew, the
     /// large topics come before the others, and each loses the same percentage of its retention time.
-    pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> impl Ord + use<> {
-        let cut = self.others.budget.ordinary.as_ref().and_then(|ordinary| ordinary.cut(&partition.topic, newest));
+    pub(crate) fn deletion_rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> impl Ord + use<> {
+        let growth = self.volume.budget.ordinary_growth.as_ref();
+        let lost_share = growth.and_then(|growth| growth.lost_permille(&partition.topic, newest));
         let risk = self.risk(partition, end);
-        (cut.is_none(), risk >= RecordRisk::Unread, cut, risk)
+        (lost_share.is_none(), risk >= RecordRisk::Unread, lost_share, risk)
     }
 
     /// Finds the rows with these names. The error is the first name that is not in the list.
-    pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
+    pub(crate) fn find_marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
         let mut marks = Marks::default();
-        let remedies = self.others.remedies.iter().enumerate();
+        let remedies = self.volume.remedies.iter().enumerate();
         let remedies: BTreeMap<RowName, usize> =
-            remedies.filter_map(|(at, remedy)| Some((remedy.name()?, at))).collect();
+            remedies.filter_map(|(at, remedy)| Some((remedy.row_name()?, at))).collect();
         for name in names {
             let unknown = || name.clone();
             match name {
                 RowName::Stale(dir) => {
                     let found = self.stale.iter().enumerate();
-                    let found = found.filter(|(_, files)| files.dir_name == *dir && files.is_offered());
+                    let found = found.filter(|(_, files)| files.dir_name == *dir && files.is_selectable());
                     let found: Vec<usize> = found.map(|(at, _)| at).collect();
-                    found.first().ok_or_else(unknown)?;
+                    if found.is_empty() {
+                        return Err(unknown());
+                    }
                     marks.stale.extend(found);
                 }
                 RowName::Segments(dir, count) => {
-                    let has = |log: &FreeableLog| log.dir_name == *dir && log.segments.len() >= *count;
-                    let at = self.logs.iter().position(has).ok_or_else(unknown)?;
+                    let is_named = |log: &FreeableLog| log.dir_name == *dir && log.segments.len() >= *count;
+                    let at = self.logs.iter().position(is_named).ok_or_else(unknown)?;
                     let marked = marks.segments.entry(at).or_default();
                     *marked = (*marked).max(*count);
                 }
@@ -218,7 +224,7 @@ impl<'a> Candidates<'a> {
             }
         }
         for (at, files) in self.stale.iter().enumerate() {
-            if files.is_offered() && stale.contains(&(&files.log_dir, &files.dir_name, files.kind)) {
+            if files.is_selectable() && stale.contains(&(&files.log_dir, &files.dir_name, files.kind)) {
                 marks.stale.insert(at);
             }
         }
@@ -235,7 +241,7 @@ impl<'a> Candidates<'a> {
         if selection.plan.missing == 0 || choices.is_lossless || !choices.also.contains(&Also::Replicas) {
             return selection;
         }
-        // Kafka fetches a dropped replica again, so its oldest records can free more than the whole of it.
+        // Kafka fetches an emptied replica again, so deleting only its oldest records can gain more than emptying it.
         let keeping_replicas = self.select_in_order(target, &choices.clone().without(Also::Replicas), marks);
         if keeping_replicas.gain > selection.gain { keeping_replicas } else { selection }
     }
@@ -254,7 +260,7 @@ impl<'a> Candidates<'a> {
         }
         selector.fill_with_stale_files();
         selector.fill_with_remedies(choices, Also::Backups);
-        selector.fill_with_given_up_segments();
+        selector.fill_with_lossless_segments();
         if choices.also.contains(&Also::Compaction) {
             selector.fill_with_compactions();
         }
@@ -262,6 +268,7 @@ impl<'a> Candidates<'a> {
         selector.fill_with_remedies(choices, Also::Replicas);
         if !choices.is_lossless {
             selector.fill_with_records(choices);
+            // Active segments are deleted only from a topic that the operator has named.
             if let Some(topic) = choices.topic.as_ref().filter(|topic| !choices.spares(topic)) {
                 selector.fill_with_active_segments(topic);
             }
@@ -296,11 +303,13 @@ impl<'a> Candidates<'a> {
             }
         };
         let mut selection = candidates.select(target, &Choices::default(), &marks);
+        // These goals name no amount, so nothing can be missing.
         selection.plan.missing = 0;
         selection
     }
 
-    /// Explains why `selection` frees no more of `logs`. Returns the reason and the topic with the most bytes left.
+    /// Explains why `selection` frees no more of `logs`. Returns the reason and the topic that keep the most bytes,
+    /// and those bytes.
     pub(crate) fn obstacle<'l>(
         &self,
         logs: impl Iterator<Item = &'l RetainedLog>,
@@ -309,34 +318,42 @@ impl<'a> Candidates<'a> {
     ) -> Option<(SelectionObstacle, &'l str, u64)> {
         let mut counts = HashMap::new();
         for (at, log) in self.logs.iter().enumerate() {
-            let taken = selection.plan.segment_count(at);
-            counts.insert(log.log_dir.join(&log.dir_name), (taken, log.segments.len()));
+            counts.insert(log.log_dir.join(&log.dir_name), (selection.plan.segment_count(at), log.segments.len()));
         }
         let mut kept: BTreeMap<(SelectionObstacle, &str), u64> = BTreeMap::new();
         for RetainedLog { facts, limits, .. } in logs {
             let topic = facts.topic_partition.topic.as_str();
-            let is_taken_whole = || selection.marked().any(|remedy| remedy.takes(&facts.log_dir, &facts.dir_name));
+            let is_taken_whole =
+                || selection.marked().any(|remedy| remedy.removes_dir(&facts.log_dir, &facts.dir_name));
             if choices.spares(topic) || is_taken_whole() {
                 continue;
             }
-            let is_its_compaction = |remedy: &&Remedy| matches!(&remedy.action, RemedyAction::Compact { partition, .. } if *partition == facts.topic_partition);
+            let is_its_compaction = |remedy: &&Remedy| match &remedy.action {
+                RemedyAction::Compact { partition, .. } => *partition == facts.topic_partition,
+                _ => false,
+            };
             if let Some(remedy) = selection.marked().find(is_its_compaction) {
                 let size: u64 = facts.segments.iter().map(|segment| segment.allocated).sum();
                 *kept.entry((SelectionObstacle::Protected, topic)).or_default() += size.saturating_sub(remedy.freed);
                 continue;
             }
-            let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));
-            for (index, segment) in
-                facts.segments.iter().enumerate().skip(taken).filter(|(_, segment)| segment.bytes > 0)
-            {
-                let obstacle = match () {
-                    () if limits.may_be_tiered() => SelectionObstacle::Tiered,
-                    () if is_protected(facts, limits) => SelectionObstacle::Protected,
-                    () if limits.evidence.policy == PolicyEvidence::Unknown => SelectionObstacle::UnknownSettings,
-                    () if index + 1 == facts.segments.len() && choices.topic.is_none() => SelectionObstacle::Active,
-                    () if index < offered => SelectionObstacle::Unexpired,
-                    () if facts.next_offset(index) > facts.high_watermark.offset() => SelectionObstacle::Uncommitted,
-                    () => SelectionObstacle::Unproved,
+            let (selected, deletable) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));
+            let unselected = facts.segments.iter().enumerate().skip(selected);
+            for (index, segment) in unselected.filter(|(_, segment)| segment.bytes > 0) {
+                let obstacle = if limits.may_be_tiered() {
+                    SelectionObstacle::Tiered
+                } else if is_protected(facts, limits) {
+                    SelectionObstacle::Protected
+                } else if limits.evidence.policy == PolicyEvidence::Unknown {
+                    SelectionObstacle::UnknownSettings
+                } else if index + 1 == facts.segments.len() && choices.topic.is_none() {
+                    SelectionObstacle::Active
+                } else if index < deletable {
+                    SelectionObstacle::Unexpired
+                } else if facts.next_offset(index) > facts.high_watermark.offset() {
+                    SelectionObstacle::Uncommitted
+                } else {
+                    SelectionObstacle::Unproved
                 };
                 *kept.entry((obstacle, topic)).or_default() += segment.allocated;
             }
@@ -344,22 +361,23 @@ impl<'a> Candidates<'a> {
         kept.into_iter().max_by_key(|(_, bytes)| *bytes).map(|((obstacle, topic), bytes)| (obstacle, topic, bytes))
     }
 
-    /// Returns the active segment of `log`, if it can be deleted.
-    pub(crate) fn active<'l>(&self, log: &'l FreeableLog) -> Option<&'l FreeableSegment> {
-        log.segments.last().filter(|segment| self.others.active.get(&log.topic_partition) == Some(&segment.base_offset))
+    pub(crate) fn active_segment<'l>(&self, log: &'l FreeableLog) -> Option<&'l FreeableSegment> {
+        log.segments
+            .last()
+            .filter(|segment| self.volume.active_bases.get(&log.topic_partition) == Some(&segment.base_offset))
     }
 
     /// Returns the deletable segments of `log` without the active one.
-    pub(crate) fn closed<'l>(&self, log: &'l FreeableLog) -> &'l [FreeableSegment] {
-        let count = log.segments.len() - usize::from(self.active(log).is_some());
+    pub(crate) fn closed_segments<'l>(&self, log: &'l FreeableLog) -> &'l [FreeableSegment] {
+        let count = log.segments.len() - usize::from(self.active_segment(log).is_some());
         log.segments.get(..count).unwrap_or_default()
     }
 
     /// Returns the topic whose unexpired active segments free the most, and how much.
-    pub(crate) fn most_active(&self) -> Option<(&'a str, u64)> {
+    pub(crate) fn topic_with_most_active_bytes(&self) -> Option<(&'a str, u64)> {
         let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
         for log in self.logs {
-            if let Some(active) = self.active(log).filter(|segment| !segment.past_retention) {
+            if let Some(active) = self.active_segment(log).filter(|segment| !segment.past_retention) {
                 *topics.entry(&log.topic_partition.topic).or_default() += active.freed;
             }
         }
@@ -367,54 +385,54 @@ impl<'a> Candidates<'a> {
     }
 
     /// Returns the logs that `selection` leaves without a record.
-    pub(crate) fn emptied(&self, selection: &Selection) -> Vec<&'a FreeableLog> {
-        let is_emptied = |(at, log): &(usize, &FreeableLog)| selection.plan.segment_count(*at) > self.closed(log).len();
+    pub(crate) fn emptied_logs(&self, selection: &Selection) -> Vec<&'a FreeableLog> {
+        let is_emptied =
+            |(at, log): &(usize, &FreeableLog)| selection.plan.segment_count(*at) > self.closed_segments(log).len();
         self.logs.iter().enumerate().filter(is_emptied).map(|(_, log)| log).collect()
     }
 
     /// Returns the candidates of one volume. `rooms` is the space on other volumes that its moves can use.
-    pub(crate) fn on(&self, part: &VolumePart, rooms: &[MoveDestination]) -> VolumeList<'a> {
+    pub(crate) fn for_volume(&self, part: &VolumePart, rooms: &[MoveDestination]) -> VolumeList<'a> {
         let stale = self.stale.iter().enumerate().filter(|(_, files)| part.log_dirs.contains(&files.log_dir));
         let (stale_indexes, stale) = stale.map(|(at, files)| (at, files.clone())).unzip();
         let logs = self.logs.iter().enumerate().filter(|(_, log)| part.log_dirs.contains(&log.log_dir));
         let (log_indexes, logs) = logs.map(|(at, log)| (at, log.clone())).unzip();
-        let others = VolumeRemedies { rooms: rooms.to_vec(), ..part.others.clone() };
-        VolumeList { all: *self, stale, stale_indexes, logs, log_indexes, others }
+        let remedies = VolumeRemedies { destinations: rooms.to_vec(), ..part.remedies.clone() };
+        VolumeList { all: *self, stale, stale_indexes, logs, log_indexes, remedies }
     }
 
     /// Selects for the goal of each volume. Returns the joint selection, and the gain of each volume.
-    pub(crate) fn select_on(&self, parts: &[VolumePart], choices: &Choices) -> (Selection, Vec<u64>) {
+    pub(crate) fn select_on_volumes(&self, parts: &[VolumePart], choices: &Choices) -> (Selection, Vec<u64>) {
         let mut joint = Selection::default();
         let mut gains = Vec::new();
-        let mut rooms = self.others.rooms.clone();
+        let mut rooms = self.volume.destinations.clone();
         for part in parts {
-            let volume = self.on(part, &rooms);
+            let volume = self.for_volume(part, &rooms);
             let choices = Choices { topic: part.goal.topic.clone(), ..choices.clone() };
-            let own = volume.list().select(part.goal.bytes, &choices, &Marks::default());
-            own.occupy(&mut rooms);
-            gains.push(own.gain);
-            volume.add_to(&mut joint, own);
+            let selection = volume.candidates().select(part.goal.bytes, &choices, &Marks::default());
+            selection.reserve_destinations(&mut rooms);
+            gains.push(selection.gain);
+            volume.add_to(&mut joint, selection);
         }
         (joint, gains)
     }
 }
 
-/// Selects items until the request is met, least risky first. Among items of equal risk, the largest stale files and
-/// the oldest segments come first.
+/// Selects for `goal` among stale files and segments alone, without remedies or consumer groups.
 pub(crate) fn plan_cleanup(goal: &CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
     let candidates = Candidates {
         stale: leftovers,
         logs,
         uploaded: &BTreeSet::new(),
         groups: &GroupCommits::default(),
-        others: &VolumeRemedies::default(),
+        volume: &VolumeRemedies::default(),
     };
     candidates.select_for(goal).plan
 }
 
 /// What is selected in one directory of a log dir.
 #[derive(Debug, Clone, Copy, Default)]
-struct Taken {
+struct DirSelection {
     gain: u64,
     /// Whether a remedy takes the directory whole, which replaces everything else.
     is_whole: bool,
@@ -426,7 +444,8 @@ struct Selector<'a> {
     all: Candidates<'a>,
     target: u64,
     gain: u64,
-    dirs: HashMap<(&'a Path, String), Taken>,
+    /// What is selected so far, by log dir and directory name.
+    dirs: HashMap<(&'a Path, String), DirSelection>,
     /// The selected stale files, in the order of selection.
     stale: Vec<usize>,
     segments: BTreeMap<usize, usize>,
@@ -443,8 +462,8 @@ impl<'a> Selector<'a> {
             dirs: HashMap::new(),
             stale: Vec::new(),
             segments: BTreeMap::new(),
-            remedies: all.others.remedies.clone(),
-            rooms: all.others.rooms.clone(),
+            remedies: all.volume.remedies.clone(),
+            rooms: all.volume.destinations.clone(),
         }
     }
 
@@ -452,11 +471,11 @@ impl<'a> Selector<'a> {
         self.gain >= self.target
     }
 
-    fn taken(&self, log_dir: &'a Path, name: String) -> Taken {
+    fn selection_in(&self, log_dir: &'a Path, name: String) -> DirSelection {
         self.dirs.get(&(log_dir, name)).copied().unwrap_or_default()
     }
 
-    /// Counts a part of a directory. Returns `false` if a remedy has taken the directory whole.
+    /// Adds what a part of a directory frees to the gain. Returns `false` if a remedy has taken the directory whole.
     fn add_part(&mut self, log_dir: &'a Path, name: &str, freed: u64) -> bool {
         let taken = self.dirs.entry((log_dir, name.to_owned())).or_default();
         if !taken.is_whole {
@@ -477,41 +496,45 @@ impl<'a> Selector<'a> {
     /// Extends the selected prefix of a log to `count` segments.
     fn take_segments(&mut self, at: usize, count: usize) {
         let Some(log) = self.all.logs.get(at) else { return };
-        let before = self.segments.get(&at).copied().unwrap_or(0);
-        let more = log.segments.get(before..count.min(log.segments.len())).unwrap_or_default();
+        let selected = self.segments.get(&at).copied().unwrap_or(0);
+        let more = log.segments.get(selected..count.min(log.segments.len())).unwrap_or_default();
         let freed = more.iter().fold(0_u64, |sum, segment| sum.saturating_add(segment.freed));
         if !more.is_empty() && self.add_part(&log.log_dir, &log.dir_name, freed) {
-            self.segments.insert(at, before + more.len());
+            self.segments.insert(at, selected + more.len());
         }
     }
 
-    /// Returns what a remedy adds to the selection, or `None` if it cannot be taken.
-    fn added_by(&self, at: usize) -> Option<u64> {
-        let remedy = self.all.others.remedies.get(at)?;
-        let taken = remedy.partition().map_or_default(|(dir, partition)| self.taken(dir, partition.to_string()));
+    /// Returns the bytes that remedy `at` adds to the gain, or `None` if it cannot be taken.
+    fn extra_gain(&self, at: usize) -> Option<u64> {
+        let remedy = self.all.volume.remedies.get(at)?;
+        let taken =
+            remedy.removed_partition().map_or_default(|(dir, partition)| self.selection_in(dir, partition.to_string()));
         let fits = !remedy.is_move() || self.rooms.iter().any(|room| room.bytes >= remedy.gain());
-        (fits && !taken.is_whole && !self.remedies.get(at)?.is_marked).then(|| remedy.gain().saturating_sub(taken.gain))
+        if !fits || taken.is_whole || self.remedies.get(at)?.is_marked {
+            return None;
+        }
+        Some(remedy.gain().saturating_sub(taken.gain))
     }
 
+    /// Marks remedy `at`. A move or an emptied replica replaces what was selected in its partition, and a move goes to
+    /// the destination with the most room.
     fn take_remedy(&mut self, at: usize) {
-        let (Some(_), Some(remedy)) = (self.added_by(at), self.all.others.remedies.get(at)) else {
-            return;
-        };
+        let (Some(_), Some(remedy)) = (self.extra_gain(at), self.all.volume.remedies.get(at)) else { return };
         let gain = remedy.gain();
         if let RemedyAction::Compact { partition, log_dir, .. } = &remedy.action {
             let is_taken = self.add_part(log_dir, &partition.to_string(), gain);
-            self.remedies.get_mut(at).into_iter().for_each(|remedy| remedy.is_marked = is_taken);
+            if let Some(remedy) = self.remedies.get_mut(at) {
+                remedy.is_marked = is_taken;
+            }
             return;
         }
-        if let Some((dir, partition)) = remedy.partition() {
-            let whole = Taken { gain, is_whole: true };
+        if let Some((dir, partition)) = remedy.removed_partition() {
+            let whole = DirSelection { gain, is_whole: true };
             let replaced = self.dirs.insert((dir, partition.to_string()), whole);
             self.gain = self.gain.saturating_sub(replaced.map_or(0, |taken| taken.gain));
         }
         self.gain = self.gain.saturating_add(gain);
-        let Some(remedy) = self.remedies.get_mut(at) else {
-            return;
-        };
+        let Some(remedy) = self.remedies.get_mut(at) else { return };
         remedy.is_marked = true;
         if let RemedyAction::Move { to, .. } = &mut remedy.action
             && let Some(room) = self.rooms.iter_mut().max_by_key(|room| room.bytes)
@@ -523,9 +546,9 @@ impl<'a> Selector<'a> {
 
     fn fill_with_stale_files(&mut self) {
         let marked: BTreeSet<usize> = self.stale.iter().copied().collect();
-        let offered = self.all.stale.iter().enumerate();
-        let offered = offered.filter(|(at, files)| files.is_offered() && !marked.contains(at));
-        let mut by_size: Vec<_> = offered.map(|(at, files)| (Reverse(files.allocated), at)).collect();
+        let selectable = self.all.stale.iter().enumerate();
+        let selectable = selectable.filter(|(at, files)| files.is_selectable() && !marked.contains(at));
+        let mut by_size: Vec<_> = selectable.map(|(at, files)| (Reverse(files.allocated), at)).collect();
         by_size.sort_unstable();
         for (_, at) in by_size {
             if self.is_done() {
@@ -537,17 +560,17 @@ impl<'a> Selector<'a> {
 
     /// Takes uploaded segments, then those that Kafka deletes anyway. It takes only what is needed, and begins with the
     /// log that has the most.
-    fn fill_with_given_up_segments(&mut self) {
+    fn fill_with_lossless_segments(&mut self) {
         let logs = self.all.logs.iter().enumerate();
         let key = |(at, log): (usize, &FreeableLog)| {
             let is_local = !self.all.uploaded.contains(&log.topic_partition);
-            let count = log.given_up();
+            let count = log.lossless_count();
             (is_local, Reverse(log.freed_by(count)), at, count)
         };
         let mut order: Vec<_> = logs.map(key).collect();
         order.sort_unstable();
-        for (_, _, at, all) in order {
-            for count in 1..=all {
+        for (_, _, at, lossless) in order {
+            for count in 1..=lossless {
                 if self.is_done() {
                     return;
                 }
@@ -556,13 +579,14 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// Takes the largest compaction that has room to run, until they are enough. Each one makes room for others.
+    /// Takes compactions, the largest first. One that lacks space for its work (`missing_room`) can be taken only once
+    /// the earlier rows have gained that much.
     fn fill_with_compactions(&mut self) {
-        let remedies = self.all.others.remedies.iter().enumerate();
+        let remedies = self.all.volume.remedies.iter().enumerate();
         let mut left: Vec<_> = remedies.filter(|(_, remedy)| remedy.is_compaction()).collect();
         left.order_by_key(|(_, remedy)| Reverse(remedy.freed));
         while !self.is_done()
-            && let Some(next) = left.iter().position(|(_, remedy)| remedy.lacks() <= self.gain)
+            && let Some(next) = left.iter().position(|(_, remedy)| remedy.missing_room() <= self.gain)
         {
             self.take_remedy(left.remove(next).0);
         }
@@ -573,21 +597,22 @@ impl<'a> Selector<'a> {
         if !choices.also.contains(&kind) {
             return;
         }
-        let of_kind = self.all.others.remedies.iter().enumerate();
-        let of_kind = of_kind.filter(|(_, remedy)| remedy.also() == Some(kind));
-        let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at))).collect();
+        let of_kind = self.all.volume.remedies.iter().enumerate();
+        let of_kind = of_kind.filter(|(_, remedy)| remedy.also_kind() == Some(kind));
+        let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.extra_gain(at)?), at))).collect();
         order.sort_unstable();
         for (Reverse(added), at) in &order {
             if self.is_done() || *added == 0 {
                 return;
             }
-            if self.added_by(*at).is_none() {
+            if self.extra_gain(*at).is_none() {
                 continue;
             }
             let missing = self.target - self.gain;
-            let is_enough = |at: &usize| self.added_by(*at).is_some_and(|added| added >= missing);
-            let smallest = (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
-            self.take_remedy(smallest.flatten().unwrap_or(*at));
+            // If this one is enough, take the smallest that is.
+            let is_enough = |at: &usize| self.extra_gain(*at).is_some_and(|added| added >= missing);
+            let smallest = if *added >= missing { order.iter().rev().map(|(_, at)| *at).find(is_enough) } else { None };
+            self.take_remedy(smallest.unwrap_or(*at));
         }
     }
 
@@ -603,9 +628,9 @@ impl<'a> Selector<'a> {
                 continue;
             }
             let mut newest = Timestamp(i64::MIN);
-            for (index, segment) in self.all.closed(log).iter().enumerate() {
+            for (index, segment) in self.all.closed_segments(log).iter().enumerate() {
                 newest = newest.max(segment.largest_timestamp);
-                let rank = self.all.rank(&log.topic_partition, segment.next_offset, newest);
+                let rank = self.all.deletion_rank(&log.topic_partition, segment.next_offset, newest);
                 order.push((rank, newest, at, index));
             }
         }
@@ -622,7 +647,7 @@ impl<'a> Selector<'a> {
     fn fill_with_active_segments(&mut self, topic: &str) {
         let logs = self.all.logs.iter().enumerate().filter(|(_, log)| log.topic_partition.topic == topic);
         let ranked = logs.filter_map(|(at, log)| {
-            let active = self.all.active(log)?;
+            let active = self.all.active_segment(log)?;
             Some((self.all.risk(&log.topic_partition, active.next_offset), Reverse(active.freed), at))
         });
         for (_, _, at) in ranked.collect::<BTreeSet<_>>() {
@@ -648,23 +673,21 @@ impl<'a> Selector<'a> {
         plan.uploaded = uploaded.map(|(at, _)| at).collect();
         for at in &self.stale {
             if let Some(stale) = all.stale.get(*at)
-                && !self.taken(&stale.log_dir, stale.dir_name.clone()).is_whole
+                && !self.selection_in(&stale.log_dir, stale.dir_name.clone()).is_whole
             {
                 plan.stale.push(*at);
                 plan.freed = plan.freed.saturating_add(stale.allocated);
             }
         }
         for (at, count) in &self.segments {
-            let is_open = |log: &&'a FreeableLog| !self.taken(&log.log_dir, log.dir_name.clone()).is_whole;
-            let Some(log) = all.logs.get(*at).filter(is_open) else {
-                continue;
-            };
-            let harmless = log.given_up().min(*count);
-            let whole = log.freed_by(*count);
-            let cost = if *count > harmless { DeletionCost::Records } else { plan.harmless_cost(*at) };
-            let freed_by_records = whole - log.freed_by(harmless);
+            let stays = |log: &&'a FreeableLog| !self.selection_in(&log.log_dir, log.dir_name.clone()).is_whole;
+            let Some(log) = all.logs.get(*at).filter(stays) else { continue };
+            let lossless_count = log.lossless_count().min(*count);
+            let freed = log.freed_by(*count);
+            let cost = if *count > lossless_count { DeletionCost::Records } else { plan.lossless_cost(*at) };
+            let freed_by_records = freed - log.freed_by(lossless_count);
             plan.segments.insert(*at, SelectedSegments { count: *count, cost, freed_by_records });
-            plan.freed = plan.freed.saturating_add(whole);
+            plan.freed = plan.freed.saturating_add(freed);
         }
         let marked = self.remedies.iter().filter(|remedy| remedy.is_marked);
         plan.freed = marked.map(|remedy| remedy.freed).fold(plan.freed, u64::saturating_add);
@@ -677,7 +700,7 @@ impl<'a> Selector<'a> {
 pub(crate) struct VolumePart {
     pub(crate) goal: VolumeGoal,
     pub(crate) log_dirs: Vec<PathBuf>,
-    pub(crate) others: VolumeRemedies,
+    pub(crate) remedies: VolumeRemedies,
 }
 
 /// The candidates of one volume, with their indexes in the list of all volumes.
@@ -687,37 +710,40 @@ pub(crate) struct VolumeList<'a> {
     stale_indexes: Vec<usize>,
     logs: Vec<FreeableLog>,
     log_indexes: Vec<usize>,
-    others: VolumeRemedies,
+    remedies: VolumeRemedies,
 }
 
 impl VolumeList<'_> {
-    pub(crate) fn list(&self) -> Candidates<'_> {
-        Candidates { stale: &self.stale, logs: &self.logs, others: &self.others, ..self.all }
+    pub(crate) fn candidates(&self) -> Candidates<'_> {
+        Candidates { stale: &self.stale, logs: &self.logs, volume: &self.remedies, ..self.all }
     }
 
     /// Takes `files` out of the list, and gives the volume their space.
-    pub(crate) fn delete(&mut self, files: &Remedy) {
-        self.others.remedies.retain(|remedy| remedy != files);
-        let budget = &mut self.others.budget;
-        *budget =
-            VolumeBudget { repairs: budget.repairs.saturating_sub(files.gain()), ..budget.without_files(files.gain()) };
+    pub(crate) fn assume_deleted(&mut self, files: &Remedy) {
+        self.remedies.remedies.retain(|remedy| remedy != files);
+        let budget = &mut self.remedies.budget;
+        *budget = VolumeBudget {
+            repair_shortfall: budget.repair_shortfall.saturating_sub(files.gain()),
+            ..budget.without_files(files.gain())
+        };
     }
 
-    pub(crate) fn keep_unknown_files(&mut self) {
-        self.others.remedies.retain(|remedy| !remedy.is_unrecognized());
+    /// Takes the files that may be another program's data out of the list.
+    pub(crate) fn exclude_unrecognized_files(&mut self) {
+        self.remedies.remedies.retain(|remedy| !remedy.is_unrecognized());
     }
 
     /// Adds a selection from this list to one from the list of all volumes.
-    fn add_to(&self, joint: &mut Selection, own: Selection) {
+    fn add_to(&self, joint: &mut Selection, selection: Selection) {
         let log_index = |at: usize| self.log_indexes.get(at).copied();
-        joint.plan.stale.extend(own.plan.stale.iter().filter_map(|at| self.stale_indexes.get(*at)));
-        let segments = own.plan.segments.into_iter();
+        joint.plan.stale.extend(selection.plan.stale.iter().filter_map(|at| self.stale_indexes.get(*at)));
+        let segments = selection.plan.segments.into_iter();
         joint.plan.segments.extend(segments.filter_map(|(at, segments)| Some((log_index(at)?, segments))));
-        joint.plan.uploaded.extend(own.plan.uploaded.into_iter().filter_map(log_index));
-        joint.plan.freed = joint.plan.freed.saturating_add(own.plan.freed);
-        joint.plan.missing = joint.plan.missing.saturating_add(own.plan.missing);
-        joint.gain = joint.gain.saturating_add(own.gain);
-        joint.remedies.extend(own.remedies);
+        joint.plan.uploaded.extend(selection.plan.uploaded.into_iter().filter_map(log_index));
+        joint.plan.freed = joint.plan.freed.saturating_add(selection.plan.freed);
+        joint.plan.missing = joint.plan.missing.saturating_add(selection.plan.missing);
+        joint.gain = joint.gain.saturating_add(selection.gain);
+        joint.remedies.extend(selection.remedies);
     }
 }
 
@@ -729,7 +755,7 @@ mod tests {
     use crate::format::other_file::OtherFileKind;
     use crate::plan::budget::Flood;
     use crate::plan::cleanup::MirrorCopy;
-    use crate::route::free_space::{Size, choose};
+    use crate::route::free_space::{CleanupSize, choose_cleanup};
 
     fn partition(topic: &str) -> TopicPartition {
         TopicPartition::new(topic, 0)
@@ -795,17 +821,17 @@ mod tests {
                 logs: &self.logs,
                 uploaded: &self.uploaded,
                 groups: &self.groups,
-                others: &self.others,
+                volume: &self.others,
             }
         }
 
         /// Returns the names of the selected rows.
         fn select(&self, target: u64, choices: &Choices) -> String {
-            let marks = self.candidates().marks(&choices.rows).unwrap();
+            let marks = self.candidates().find_marks(&choices.rows).unwrap();
             let selected = self.candidates().select(target, choices, &marks);
             let segments = selected.plan.segments.iter();
             let segments = segments.map(|(at, segments)| format!("{}:{}", self.logs[*at].dir_name, segments.count));
-            let remedies = selected.marked().map(|remedy| remedy.name().unwrap().to_string());
+            let remedies = selected.marked().map(|remedy| remedy.row_name().unwrap().to_string());
             segments.chain(remedies).collect::<Vec<_>>().join(" ")
         }
     }
@@ -814,7 +840,7 @@ mod tests {
     fn read_records_go_first_and_sole_copies_last_whatever_their_age() {
         let mut volume =
             Volume { logs: vec![log("audit", 0, 0), log("unread", 50, 0), log("read", 90, 0)], ..Volume::default() };
-        volume.others.sole.insert(partition("audit"));
+        volume.others.sole_copies.insert(partition("audit"));
         let commits = [("fast".to_owned(), Offset(30)), ("slow".to_owned(), Offset(25))];
         (volume.groups.committed).insert(partition("read"), commits.into());
         let select = |target| volume.select(target, &Choices::default());
@@ -836,8 +862,8 @@ mod tests {
             moved("m", 20, 0),
             Remedy::new(replica, 30),
         ];
-        volume.others.rooms = vec![room("/d2", 20)];
-        let select = |target| volume.select(target, &Choices::all(false));
+        volume.others.destinations = vec![room("/d2", 20)];
+        let select = |target| volume.select(target, &Choices::with_all_remedies(false));
         assert_eq!(select(5), "backup:0123abcd");
         assert_eq!(select(15), "a-0:1 backup:0123abcd");
         assert_eq!(select(35), "a-0:1 backup:0123abcd move:m-0");
@@ -845,9 +871,9 @@ mod tests {
         assert_eq!(select(40), format!("a-0:1 {remedies}"));
         // The replica counts with only the 5 bytes that do not come back.
         assert_eq!(select(41), format!("a-0:2 {remedies}"));
-        assert_eq!(volume.select(999, &Choices::all(true)), format!("a-0:1 {remedies}"));
+        assert_eq!(volume.select(999, &Choices::with_all_remedies(true)), format!("a-0:1 {remedies}"));
         assert_eq!(volume.select(15, &Choices::default()), "a-0:2");
-        let by_hand = Choices { rows: vec!["file:/dump".parse().unwrap()], ..Choices::all(false) };
+        let by_hand = Choices { rows: vec!["file:/dump".parse().unwrap()], ..Choices::with_all_remedies(false) };
         assert_eq!(volume.select(41, &by_hand), "file:/dump");
     }
 
@@ -857,8 +883,8 @@ mod tests {
             RemedyAction::Replica { partition: partition("a"), log_dir: "/d1".into(), leader: 2, refetch: 19 };
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         volume.others.remedies = vec![Remedy::new(replica, 30)];
-        assert_eq!(volume.select(11, &Choices::all(false)), "replica:a-0");
-        assert_eq!(volume.select(12, &Choices::all(false)), "a-0:2");
+        assert_eq!(volume.select(11, &Choices::with_all_remedies(false)), "replica:a-0");
+        assert_eq!(volume.select(12, &Choices::with_all_remedies(false)), "a-0:2");
     }
 
     #[test]
@@ -866,13 +892,13 @@ mod tests {
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         volume.others.remedies =
             vec![moved("huge", 500, 0), moved("lagging", 10, 80), moved("a", 40, 0), moved("small", 8, 0)];
-        volume.others.rooms = vec![room("/d2", 50), room("/d3", 100)];
-        let select = |target| volume.select(target, &Choices::all(true));
+        volume.others.destinations = vec![room("/d2", 50), room("/d3", 100)];
+        let select = |target| volume.select(target, &Choices::with_all_remedies(true));
         assert_eq!(select(15), "a-0:1 move:small-0");
         // A move takes the expired segment with it.
         assert_eq!(select(40), "move:a-0");
         assert_eq!(select(100), "a-0:1 move:lagging-0");
-        let all = (volume.candidates()).select(999, &Choices::all(true), &Marks::default());
+        let all = (volume.candidates()).select(999, &Choices::with_all_remedies(true), &Marks::default());
         assert_eq!((all.gain, all.plan.freed), (138, 58));
         let to = all.marked().map(|remedy| match &remedy.action {
             RemedyAction::Move { to, .. } => to.to_str().unwrap(),
@@ -893,16 +919,19 @@ mod tests {
             flood: Some(Flood { topic: "bulk".to_owned(), has_ended: false }),
             ..VolumeBudget::default()
         };
-        for (needed, size, rows) in
-            [(5, Size::WithHeadroom, "bulk-0:2"), (50, Size::WithHeadroom, "bulk-0:3"), (5, Size::Exact, "bulk-0:1")]
-        {
-            let chosen = choose(&volume.candidates(), needed, size, &Choices::all(true));
+        for (needed, size, rows) in [
+            (5, CleanupSize::WithHeadroom, "bulk-0:2"),
+            (50, CleanupSize::WithHeadroom, "bulk-0:3"),
+            (5, CleanupSize::Exact, "bulk-0:1"),
+        ] {
+            let chosen = choose_cleanup(&volume.candidates(), needed, size, &Choices::with_all_remedies(true));
             assert_eq!(volume.select(chosen.target, &chosen.choices), rows);
         }
         volume.others.budget.flood = None;
         for (topic, rows) in [("bulk", "bulk-0:2"), ("__consumer_offsets", "")] {
-            volume.others.budget.growers = vec![topic.to_owned()];
-            let chosen = choose(&volume.candidates(), 5, Size::WithHeadroom, &Choices::all(true));
+            volume.others.budget.growing_topics = vec![topic.to_owned()];
+            let chosen =
+                choose_cleanup(&volume.candidates(), 5, CleanupSize::WithHeadroom, &Choices::with_all_remedies(true));
             assert_eq!(volume.select(chosen.target, &chosen.choices), rows);
         }
     }
@@ -913,9 +942,10 @@ mod tests {
         volume.others.remedies = vec![file("core.1", OtherFileKind::CoreDump, 186), moved("a", 20, 0)];
         volume.others.budget = VolumeBudget::of_size(300, 300);
         for (free, files) in [(24, 1), (500, 0)] {
-            volume.others.rooms = vec![room("/d2", free)];
-            let chosen = choose(&volume.candidates(), 2, Size::WithHeadroom, &Choices::all(true));
-            assert_eq!((chosen.files.len(), chosen.choices.also.len()), (files, 1 - files));
+            volume.others.destinations = vec![room("/d2", free)];
+            let chosen =
+                choose_cleanup(&volume.candidates(), 2, CleanupSize::WithHeadroom, &Choices::with_all_remedies(true));
+            assert_eq!((chosen.files_to_ask_about.len(), chosen.choices.also.len()), (files, 1 - files));
         }
     }
 
@@ -926,8 +956,13 @@ mod tests {
         volume.others.remedies = vec![unknown.clone()];
         volume.others.budget = VolumeBudget::of_size(2000, 2000);
         let propose = |volume: &Volume, needed| {
-            let chosen = choose(&volume.candidates(), needed, Size::WithHeadroom, &Choices::all(false));
-            (chosen.target, chosen.choices.is_lossless, chosen.files)
+            let chosen = choose_cleanup(
+                &volume.candidates(),
+                needed,
+                CleanupSize::WithHeadroom,
+                &Choices::with_all_remedies(false),
+            );
+            (chosen.target, chosen.choices.is_lossless, chosen.files_to_ask_about)
         };
         assert_eq!(propose(&volume, 4), (10, true, vec![]));
         assert_eq!(propose(&volume, 25), (25, true, vec![unknown]));

@@ -1,4 +1,7 @@
-//! The losses that an operator has accepted, as a file at the top of a log dir. Kafka ignores such a file.
+//! The file at the top of a log dir that lists the losses which an operator has accepted. Kafka ignores it.
+//!
+//! A known loss of records makes krescue advise against starting the broker. `krescue accept-loss` lists the loss in
+//! this file, after which it is only a note.
 //!
 //! ```text
 //! 1                                     the format version
@@ -7,9 +10,6 @@
 //!
 //! The stamp is the modification time, in ns, of a file that changes before the same loss can happen again. An
 //! acceptance therefore ends by itself, and a new loss needs a new one. An edit by krescue ends none: see [`edited_at`].
-//!
-//! A known loss of records makes krescue advise against starting the broker. `krescue accept-loss` lists the loss in
-//! this file, after which it is only a note.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -81,7 +81,6 @@ impl AcceptedLoss {
 pub(crate) struct AcceptedLosses(pub(crate) BTreeSet<AcceptedLoss>);
 
 impl AcceptedLosses {
-    /// The largest file that is read.
     pub(crate) const MAX_BYTES: u64 = crate::terms::limits::ACCEPTED_LOSSES.bytes();
 
     /// Reads the file. A line that cannot be read accepts nothing, so the operator is asked again.
@@ -104,14 +103,14 @@ impl AcceptedLosses {
     }
 
     /// Returns the lowest log end offset that was accepted for a partition under the checkpoint with this stamp.
-    pub(crate) fn end_of(&self, partition: &str, stamp: i64) -> Option<Offset> {
-        let at = |offset| AcceptedLoss {
+    pub(crate) fn accepted_end(&self, partition: &str, stamp: i64) -> Option<Offset> {
+        let tail_at = |offset| AcceptedLoss {
             kind: AcceptedKind::Tail,
             partition: partition.to_owned(),
             offset: Offset(offset),
             stamp: i64::MIN,
         };
-        let mut tails = self.0.range(at(i64::MIN)..at(i64::MAX));
+        let mut tails = self.0.range(tail_at(i64::MIN)..tail_at(i64::MAX));
         tails.find(|tail| is_only_edited(tail.stamp, stamp)).map(|tail| tail.offset)
     }
 
@@ -121,7 +120,6 @@ impl AcceptedLosses {
         same.any(|accepted| is_only_edited(accepted.stamp, loss.stamp))
     }
 
-    /// Checks whether a segment of `partition` was accepted as lost.
     pub(crate) fn has_segment_of(&self, partition: &str) -> bool {
         self.0.iter().any(|loss| loss.kind == AcceptedKind::Segment && loss.partition == partition)
     }
@@ -137,10 +135,10 @@ mod tests {
         let accepted = AcceptedLosses::parse(text.as_bytes());
         assert_eq!(accepted.0.len(), 3);
         assert_eq!(accepted.encode(), text);
-        assert_eq!(accepted.end_of("orders-0", 17), Some(Offset(300)));
-        assert_eq!(accepted.end_of("orders-0", edited_at(edited_at(17))), Some(Offset(300)));
-        assert_eq!([16, 1017].map(|stamp| accepted.end_of("orders-0", stamp)), [None; 2]);
-        assert_eq!(accepted.end_of("orders-1", 17), None);
+        assert_eq!(accepted.accepted_end("orders-0", 17), Some(Offset(300)));
+        assert_eq!(accepted.accepted_end("orders-0", edited_at(edited_at(17))), Some(Offset(300)));
+        assert_eq!([16, 1017].map(|stamp| accepted.accepted_end("orders-0", stamp)), [None; 2]);
+        assert_eq!(accepted.accepted_end("orders-1", 17), None);
     }
 
     #[test]

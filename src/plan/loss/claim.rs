@@ -5,9 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use super::of_plan::is_unread;
+use super::of_plan::has_unread_batches;
 use super::{LossAccount, LossEntry, Unchecked};
-use crate::format::file_name::DirName;
 use crate::plan::cleanup::{Remedy, RemedyAction};
 use crate::plan::{AdminPlan, Class, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 
@@ -68,7 +67,7 @@ impl LossEvidence {
 
     pub(crate) fn of_offline(plan: &RecoveryPlan, account: &LossAccount) -> Self {
         let class = match (plan.act, plan.class()) {
-            (PlanKind::CleanUp, _) => plan.partitions().filter_map(record_class).max(),
+            (PlanKind::CleanUp, _) => plan.partitions().filter_map(class_of_cleanup).max(),
             // Such a repair is confirmed like class B, but it keeps all records and all metadata.
             (PlanKind::Metadata(_), Some(Class::B)) => None,
             (_, class) => class,
@@ -76,6 +75,7 @@ impl LossEvidence {
         Self {
             class: class.unwrap_or(Class::A),
             deletes_unrecognized: plan.partitions().any(PartitionPlan::deletes_unrecognized),
+            // `purged_plan` is the earlier plan whose backup this one deletes.
             deletes_backup: plan.partitions().any(|log| log.purged_plan().is_some()),
             has_lost_records: account.entries.iter().any(LossEntry::is_data_loss),
             missing: missing_checks(plan, account),
@@ -87,7 +87,8 @@ impl LossEvidence {
         Self { class: evidence.class.max(plan.class()), ..evidence }
     }
 
-    /// Returns the evidence for "No record is lost", which needs every check and counts expired records too.
+    /// Returns the evidence for "No record is lost". Unlike "No data loss", that needs every check, and also counts
+    /// records that are expired or that another replica has.
     pub(crate) fn of_account(account: &LossAccount) -> Self {
         Self {
             class: if account.lower_limits.is_empty() { Class::A } else { Class::B },
@@ -98,7 +99,7 @@ impl LossEvidence {
         }
     }
 
-    /// Returns the evidence for a start of the broker, which has this `account`.
+    /// Returns the evidence for "No data loss" about Kafka's next startup.
     pub(crate) fn of_start(account: &LossAccount) -> Self {
         let mut missing = account.unchecked.clone();
         // These checks do not matter: startup reads no flushed batch, and retention deletes only expired records.
@@ -146,7 +147,8 @@ impl LossClaim {
     }
 }
 
-fn record_class(log: &PartitionPlan) -> Option<Class> {
+/// Returns the risk of a cleanup to the records of one partition. Backups and unrecognized files count separately.
+fn class_of_cleanup(log: &PartitionPlan) -> Option<Class> {
     match &log.verdict {
         Verdict::Delete(deletion) => Some(deletion.cost.class()),
         Verdict::Move(relocation) => Some(relocation.class()),
@@ -164,7 +166,7 @@ fn missing_checks(plan: &RecoveryPlan, account: &LossAccount) -> BTreeSet<Unchec
     }
     let mut missing = LossEvidence::of_start(account).missing;
     let is_skipped = |log: &PartitionPlan| matches!(log.verdict, Verdict::Skipped { .. });
-    let unread: Vec<_> = plan.partitions().filter(|log| is_unread(log)).collect();
+    let unread: Vec<_> = plan.partitions().filter(|log| has_unread_batches(log)).collect();
     if unread.is_empty() || !unread.into_iter().all(is_skipped) {
         return missing;
     }
@@ -172,10 +174,8 @@ fn missing_checks(plan: &RecoveryPlan, account: &LossAccount) -> BTreeSet<Unchec
     // checked. The log ends do not, if a selected partition has no high watermark after a crash.
     missing.remove(&Unchecked::Batches);
     let crashed = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
-    let mut selected = crashed.flat_map(|dir| &dir.partitions).filter(|log| {
-        let name = DirName::parse(&log.dir_name);
-        !is_skipped(log) && matches!(name, DirName::Normal(_)) && !name.is_cluster_metadata()
-    });
+    let mut selected =
+        crashed.flat_map(|dir| &dir.partitions).filter(|log| !is_skipped(log) && log.is_served_replica());
     if selected.any(|log| log.high_watermark.is_none()) {
         missing.insert(Unchecked::LogEnds);
     }

@@ -21,7 +21,9 @@ use crate::terms::{Offset, Order, ProducerId, TopicPartition};
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
 pub(crate) use self::claim::{LossClaim, LossEvidence};
 pub(crate) use self::of_admin::DeletedHead;
-pub(crate) use self::of_plan::{Holders, LossOutlook, explains_sign, has_lost_tail, signs_of_lost_writes};
+pub(crate) use self::of_plan::{
+    LossOutlook, ReplicaHolders, has_lost_tail, plan_explains_short_log, signs_of_lost_writes,
+};
 
 /// The records that are already lost, or that a plan or the next startup will delete.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -135,7 +137,7 @@ impl From<Count> for CountFields {
             Count::AtMost(_) => Certainty::AtMost,
             Count::Unknown => Certainty::Unknown,
         };
-        Self { records: count.number(), count: certainty }
+        Self { records: count.value(), count: certainty }
     }
 }
 
@@ -151,23 +153,20 @@ impl From<CountFields> for Count {
 }
 
 impl Count {
-    /// Returns the number or its bound.
-    pub(crate) fn number(self) -> Option<u64> {
+    pub(crate) fn value(self) -> Option<u64> {
         match self {
             Self::Exact(records) | Self::AtLeast(records) | Self::AtMost(records) => Some(records),
             Self::Unknown => None,
         }
     }
 
-    /// Returns a lower bound. One of 0 says nothing.
     fn at_least(records: u64) -> Self {
         if records == 0 { Self::Unknown } else { Self::AtLeast(records) }
     }
 
-    /// Adds up the entries.
     pub(crate) fn total<'a>(entries: impl IntoIterator<Item = &'a LossEntry>) -> Self {
-        let mut least = 0_u64;
-        let mut most = Some(0_u64);
+        let mut min_total = 0_u64;
+        let mut max_total = Some(0_u64);
         for entry in entries {
             let (low, high) = match entry.count {
                 Self::Exact(records) => (records, Some(records)),
@@ -175,13 +174,13 @@ impl Count {
                 Self::AtMost(records) => (0, Some(records)),
                 Self::Unknown => (0, None),
             };
-            least = least.saturating_add(low);
-            most = most.zip(high).map(|(sum, more)| sum.saturating_add(more));
+            min_total = min_total.saturating_add(low);
+            max_total = max_total.zip(high).map(|(sum, more)| sum.saturating_add(more));
         }
-        match most {
-            Some(most) if most == least => Self::Exact(most),
-            Some(most) => Self::AtMost(most),
-            None => Self::at_least(least),
+        match max_total {
+            Some(max) if max == min_total => Self::Exact(max),
+            Some(max) => Self::AtMost(max),
+            None => Self::at_least(min_total),
         }
     }
 }
@@ -290,14 +289,14 @@ impl LossEntry {
     /// Returns an entry for `first..end` of which nothing else is known yet.
     pub(crate) fn new(
         partition: &str,
-        (first, end): (Option<Offset>, Option<Offset>),
+        (first_offset, end): (Option<Offset>, Option<Offset>),
         cause: LossCause,
         state: RecordState,
     ) -> Self {
-        let offsets = first.zip(end).map(|(first, end)| span(first, end));
+        let offsets = first_offset.zip(end).map(|(first_offset, end)| offset_count(first_offset, end));
         Self {
             partition: partition.to_owned(),
-            first_offset: first,
+            first_offset,
             last_offset: end.map(|end| end.plus(-1)),
             // Compaction makes the records fewer than the offsets.
             count: offsets.map_or(Count::Unknown, Count::AtMost),
@@ -318,7 +317,11 @@ impl LossEntry {
     }
 
     /// Works like [`Self::new`] for records that a plan deletes from every replica.
-    pub(crate) fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: RecordState) -> Self {
+    pub(crate) fn of_all_replicas(
+        partition: &str,
+        range: (Option<Offset>, Option<Offset>),
+        state: RecordState,
+    ) -> Self {
         let entry = Self::new(partition, range, LossCause::Plan, state);
         Self { other_copies: OtherCopies::None, on_all_replicas: true, ..entry }
     }
@@ -338,25 +341,32 @@ impl LossEntry {
             && self.cause != LossCause::OtherBrokers
     }
 
+    /// Checks whether this entry already reports the loss of `other`, which is of the same partition.
+    fn includes(&self, other: &Self) -> bool {
+        // Records that are past retention are no data loss, so their entry must not hide one.
+        let hides_data_loss = self.state == RecordState::Expired && other.state != RecordState::Expired;
+        let hides_other_brokers = other.cause == LossCause::OtherBrokers && self.cause != other.cause;
+        let starts_inside = self.first_offset.is_some() && self.first_offset <= other.first_offset;
+        let ends_inside = self.last_offset.is_none_or(|last| other.last_offset.is_some_and(|theirs| theirs <= last));
+        starts_inside && ends_inside && !hides_data_loss && !hides_other_brokers
+    }
+
     /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is
     /// lower.
-    fn name_groups(&mut self, commits: &GroupCommits, new_end: Option<Offset>) {
-        let committed = self.topic_partition().and_then(|partition| commits.committed.get(&partition));
-        let affected = committed.into_iter().flatten().filter_map(|(group, at)| {
-            let effect = match (new_end, self.last_offset) {
-                (Some(end), _) if *at > end => GroupEffect::BeyondEnd,
-                (_, Some(last)) if *at > last => return None,
-                _ => GroupEffect::Unread,
-            };
-            Some(AffectedGroup { group: group.clone(), committed: *at, effect })
+    fn add_affected_groups(&mut self, commits: &GroupCommits, new_end: Option<Offset>) {
+        let offsets = self.topic_partition().and_then(|partition| commits.committed.get(&partition));
+        let affected = offsets.into_iter().flatten().filter_map(|(group, &committed)| {
+            let is_beyond_end = new_end.is_some_and(|end| committed > end);
+            let has_unread = self.last_offset.is_none_or(|last| committed <= last);
+            let effect = if is_beyond_end { GroupEffect::BeyondEnd } else { GroupEffect::Unread };
+            (is_beyond_end || has_unread).then(|| AffectedGroup { group: group.clone(), committed, effect })
         });
         self.groups = affected.collect();
     }
 }
 
 impl LossAccount {
-    /// Returns the partitions that are damaged or that Kafka's recovery truncates, and that lose no record all the
-    /// same.
+    /// Returns the partitions that are damaged or truncated at startup, but whose records the cluster still has.
     pub(crate) fn refetched_partitions(&self) -> BTreeSet<String> {
         let cut = self.of_cause(LossCause::StartupRecovery).chain(self.of_cause(LossCause::AlreadyLost));
         let mut names: BTreeSet<_> = cut.map(|entry| entry.partition.clone()).collect();
@@ -367,7 +377,7 @@ impl LossAccount {
     }
 
     /// Checks whether nothing is lost and everything was checked. Only then is it true that no record is lost.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(crate) fn proves_no_loss(&self) -> bool {
         LossEvidence::of_account(self).claim() == LossClaim::NoLoss
     }
 
@@ -387,25 +397,17 @@ impl LossAccount {
         self.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted)
     }
 
-    /// Returns the entries by which the plan itself loses data.
     pub(crate) fn deleted_by_plan(&self) -> impl Iterator<Item = &LossEntry> + Clone {
         self.of_cause(LossCause::Plan).filter(|entry| entry.is_data_loss())
     }
 
-    /// Adds the entries that do not begin inside a range that is listed already, and sorts the account.
+    /// Adds the entries that are not inside a range that is listed already, and sorts the account.
     pub(crate) fn merge(&mut self, more: impl IntoIterator<Item = LossEntry>) {
         self.entries.order_by(|a, b| a.partition.cmp(&b.partition));
         let is_listed = |new: &LossEntry| {
             let from = (self.entries).partition_point(|listed| listed.partition < new.partition);
-            let same = self.entries.iter().skip(from);
-            same.take_while(|listed| listed.partition == new.partition).any(|listed| {
-                // Records that are past retention are no data loss, so their entry must not hide one.
-                (listed.state != RecordState::Expired || new.state == RecordState::Expired)
-                    && (new.cause != LossCause::OtherBrokers || listed.cause == new.cause)
-                    && listed.first_offset.is_some()
-                    && listed.first_offset <= new.first_offset
-                    && listed.last_offset.is_none_or(|last| new.last_offset.is_some_and(|new_last| new_last <= last))
-            })
+            let later = self.entries.iter().skip(from);
+            later.take_while(|listed| listed.partition == new.partition).any(|listed| listed.includes(new))
         };
         let more: Vec<_> = more.into_iter().filter(|entry| !is_listed(entry)).collect();
         self.entries.extend(more);
@@ -415,7 +417,7 @@ impl LossAccount {
 
     /// Names the consumer groups that each loss affects: those that had not read the records, and those whose commit
     /// will be after the log's end. `end_of` returns the log end offset that a partition will have.
-    pub(crate) fn name_groups(
+    pub(crate) fn add_affected_groups(
         &mut self,
         commits: &GroupCommits,
         is_complete: bool,
@@ -429,31 +431,32 @@ impl LossAccount {
             let is_tail = entry.last_offset.is_none()
                 || end_of(&entry.partition).is_some_and(|end| Some(end) <= entry.first_offset);
             let new_end = match entry.cause {
-                // Consumers read from the leader, which has later records.
+                // Consumers read from the leader, so `end_of` returns the leader's log end offset for this cause.
                 LossCause::StartupTruncation => end_of(&entry.partition),
-                // A salvage keeps the log end offset.
+                // The log ends where the loss begins, except that a salvage drops batches and keeps the end offset.
                 LossCause::Plan if is_tail => entry.first_offset.max(end_of(&entry.partition)),
                 _ if is_tail => entry.first_offset,
                 _ => None,
             };
-            entry.name_groups(commits, new_end);
+            entry.add_affected_groups(commits, new_end);
         }
     }
 
     /// Names the groups that notice an election. A diverged replica loses offsets below the leader's end too.
-    pub(crate) fn name_groups_after_election(
+    pub(crate) fn add_groups_after_election(
         &mut self,
         commits: &GroupCommits,
         leader_end: impl Fn(&str) -> Option<Offset>,
     ) {
         for entry in &mut self.entries {
+            // `unread` has the reasons why some commits could not be read.
             entry.groups_complete = commits.unread.is_empty();
-            entry.name_groups(commits, leader_end(&entry.partition));
+            entry.add_affected_groups(commits, leader_end(&entry.partition));
         }
     }
 
-    /// Adds the entries that come from a comparison with the leaders. They replace what the files alone say about the
-    /// same offsets.
+    /// Adds the entries that come from a comparison with the leaders. Each replaces what the files alone show of the
+    /// same loss: an entry with the same partition, cause, state and known last offset.
     pub(crate) fn merge_compared(&mut self, compared: Vec<LossEntry>) {
         let key = |entry: &LossEntry| (entry.cause, entry.state, entry.last_offset);
         self.entries.retain(|old| {
@@ -468,12 +471,12 @@ impl LossAccount {
 pub(crate) fn is_dense(log: &PartitionPlan) -> bool {
     let mut segments = log.segments.iter();
     !log.config.compact
-        && segments
-            .all(|segment| segment.next_offset.is_none_or(|end| span(segment.base_offset, end) == segment.records))
+        && segments.all(|segment| {
+            segment.next_offset.is_none_or(|end| offset_count(segment.base_offset, end) == segment.records)
+        })
 }
 
-/// Returns the number of offsets in `first..end`.
-pub(crate) fn span(first: Offset, end: Offset) -> u64 {
+pub(crate) fn offset_count(first: Offset, end: Offset) -> u64 {
     u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
 }
 
@@ -555,7 +558,7 @@ mod tests {
         let effects = |log_end| {
             let mut account = LossAccount::default();
             account.merge([entry(10, Some(20), Count::Exact(10))]);
-            account.name_groups(&commits, true, |_| Some(Offset(log_end)));
+            account.add_affected_groups(&commits, true, |_| Some(Offset(log_end)));
             let groups = account.entries[0].groups.iter();
             groups.map(|group| group.effect).collect::<Vec<_>>()
         };

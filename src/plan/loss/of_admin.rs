@@ -16,19 +16,20 @@ pub(crate) struct DeletedHead {
 }
 
 impl LossAccount {
-    /// Returns what `plan` alone shows. A change of a config holds only its totals, which get the partition `TOPIC-*`.
+    /// Returns the losses that `plan` itself states. A config change has only totals, which are listed as `TOPIC-*`.
     pub(crate) fn of_admin_change(plan: &AdminChange) -> Self {
         let mut account = Self::default();
         match &plan.act {
             AdminAction::DeleteRecords { partition, before, log_start, .. } => {
                 let range = Some((*log_start, *before));
                 let head = DeletedHead { partition: partition.clone(), range, bytes: plan.loss.bytes };
-                return Self::of_heads(plan, &[head]);
+                return Self::of_deleted_heads(plan, &[head]);
             }
             AdminAction::TopicConfigs { .. } if plan.loses_nothing() => {}
             AdminAction::TopicConfigs { topic, .. } => {
                 let records = plan.loss.records.filter(|records| *records > 0);
-                let entry = LossEntry::everywhere(&format!("{topic}-*"), (None, None), RecordState::Valid);
+                // The first and the end offset are unknown.
+                let entry = LossEntry::of_all_replicas(&format!("{topic}-*"), (None, None), RecordState::Valid);
                 account.entries.push(LossEntry {
                     count: records.map_or(Count::Unknown, Count::AtMost),
                     bytes: plan.loss.bytes.unwrap_or(0),
@@ -37,12 +38,9 @@ impl LossAccount {
                 account.unchecked.extend(records.is_none().then_some(Unchecked::Config));
             }
             AdminAction::AbortTransaction(abort) => {
+                let name = abort.partition.to_string();
                 let range = (Some(abort.start_offset), None);
-                account.entries.push(LossEntry::everywhere(
-                    &abort.partition.to_string(),
-                    range,
-                    RecordState::Uncommitted,
-                ));
+                account.entries.push(LossEntry::of_all_replicas(&name, range, RecordState::Uncommitted));
             }
             AdminAction::MoveReplica { .. }
             | AdminAction::ProducerQuota { .. }
@@ -53,14 +51,14 @@ impl LossAccount {
         account
     }
 
-    /// Returns the account of a plan that deletes `heads`.
-    pub(crate) fn of_heads(plan: &AdminChange, heads: &[DeletedHead]) -> Self {
+    pub(crate) fn of_deleted_heads(plan: &AdminChange, heads: &[DeletedHead]) -> Self {
         let mut account = Self::default();
         let deleted = heads.iter().filter(|head| head.range.is_none_or(|(first, end)| first < end));
         account.merge(deleted.map(|head| {
             let name = head.partition.to_string();
-            let entry = LossEntry::everywhere(&name, head.range.unzip(), RecordState::Valid);
-            LossEntry { bytes: head.bytes.unwrap_or(0), ..with_groups(entry, plan, |of| *of == head.partition) }
+            let entry = LossEntry::of_all_replicas(&name, head.range.unzip(), RecordState::Valid);
+            let entry = with_groups(entry, plan, |partition| *partition == head.partition);
+            LossEntry { bytes: head.bytes.unwrap_or(0), ..entry }
         }));
         if heads.iter().any(|head| head.range.is_none()) {
             account.unchecked.insert(Unchecked::Config);
@@ -69,8 +67,9 @@ impl LossAccount {
     }
 }
 
-fn with_groups(entry: LossEntry, plan: &AdminChange, covers: impl Fn(&TopicPartition) -> bool) -> LossEntry {
-    let groups = plan.groups.iter().filter(|commit| covers(&commit.partition));
+/// Adds the groups that have not read the deleted records. Those in `groups_unasked` could not be checked.
+fn with_groups(entry: LossEntry, plan: &AdminChange, is_affected: impl Fn(&TopicPartition) -> bool) -> LossEntry {
+    let groups = plan.groups.iter().filter(|commit| is_affected(&commit.partition));
     let groups = groups.map(|commit| AffectedGroup {
         group: commit.group.clone(),
         committed: commit.committed,

@@ -1,12 +1,14 @@
 //! Derives the entries of a loss account from the partitions of an offline plan and their findings.
 //!
-//! The loss account lists the offset ranges that are lost or will be. A *cut* is a finding at which Kafka's recovery
-//! removes bytes, a *tail* is a lost range at the end of a log, and the *holders* are the partition's other brokers. A
-//! log is *dense* if every offset has a record, so that offsets count records.
+//! The account lists the offset ranges that are lost or will be. A *cut* is a finding at which Kafka's recovery removes
+//! bytes, and a *tail* is a lost range at the end of a log. A log is *dense* if every offset has a record. The verdict
+//! `Ask` holds the operator's choice for a recovery that deletes valid records: `SetAside` refetches the whole replica,
+//! `CutHere` truncates only the damaged segments, and `Leave` keeps the damage. A *salvage* repairs or drops only the
+//! damaged bytes. A *proof* says up to which offset the running leader has the same records.
 //!
 //! The module also finds the signs of a power failure, after which bytes that Kafka wrote are not on disk.
 
-use super::{Count, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked, is_dense, span};
+use super::{Count, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked, is_dense, offset_count};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{DeletionCost, DeletionTotals};
@@ -33,9 +35,10 @@ impl LossAccount {
     pub(crate) fn of_plan(
         plan: &RecoveryPlan,
         outlook: LossOutlook,
-        holders: &dyn Fn(&TopicPartition) -> Holders,
+        holders: &dyn Fn(&TopicPartition) -> ReplicaHolders,
     ) -> Self {
         let mut account = Self::default();
+        // Only a recovery or a truncation simulates Kafka's scan at startup. Only they always need its version.
         if !plan.act.always_needs_kafka_version() || plan.undoes.is_some() {
             account.unchecked.insert(Unchecked::Batches);
         }
@@ -44,11 +47,11 @@ impl LossAccount {
         }
         let mut gaps = Vec::new();
         for log in plan.partitions() {
-            if is_unread(log) {
+            if has_unread_batches(log) {
                 account.unchecked.insert(Unchecked::Batches);
             }
-            if let Some(losses) = LogLosses::of(log, outlook, holders) {
-                gaps.extend(losses.gaps());
+            if let Some(losses) = LogLosses::new(log, outlook, holders) {
+                gaps.extend(losses.missing_segments());
                 account.entries.extend(losses.entries());
             }
         }
@@ -56,48 +59,48 @@ impl LossAccount {
         account
     }
 
-    /// Returns what one partition loses.
-    pub(crate) fn of_log(log: &PartitionPlan, holders: &dyn Fn(&TopicPartition) -> Holders) -> Self {
-        let losses = LogLosses::of(log, LossOutlook::AfterPlan, holders);
+    pub(crate) fn of_log(log: &PartitionPlan, holders: &dyn Fn(&TopicPartition) -> ReplicaHolders) -> Self {
+        let losses = LogLosses::new(log, LossOutlook::AfterPlan, holders);
         Self { entries: losses.iter().flat_map(LogLosses::entries).collect(), ..Self::default() }
     }
 }
 
 /// Checks whether startup reads batches of a partition that the plan did not read.
-pub(super) fn is_unread(log: &PartitionPlan) -> bool {
-    let was_read =
-        !matches!(log.verdict, Verdict::Refused { .. } | Verdict::Unreadable { .. } | Verdict::Skipped { .. });
-    let name = || DirName::parse(&log.dir_name);
-    !was_read && matches!(name(), DirName::Normal(_)) && !name().is_cluster_metadata()
+pub(super) fn has_unread_batches(log: &PartitionPlan) -> bool {
+    matches!(log.verdict, Verdict::Refused { .. } | Verdict::Unreadable { .. } | Verdict::Skipped { .. })
+        && log.is_served_replica()
 }
 
 /// One partition that may lose records.
 struct LogLosses<'a> {
     log: &'a PartitionPlan,
     outlook: LossOutlook,
-    holders: Holders,
+    holders: ReplicaHolders,
 }
 
 impl<'a> LogLosses<'a> {
     /// Returns `None` for a partition that cannot have an entry, so that its replicas need not be looked up.
-    fn of(log: &'a PartitionPlan, outlook: LossOutlook, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<Self> {
-        let is_ordinary = match log.verdict {
-            Verdict::Delete(_) => false,
-            _ if !matches!(DirName::parse(&log.dir_name), DirName::Normal(_)) => return None,
-            Verdict::Ask(_) | Verdict::Truncate(_) | Verdict::Salvage(_) => false,
-            _ => true,
-        };
-        if is_ordinary && log.findings.iter().all(Finding::is_quiet) {
-            return None;
+    fn new(
+        log: &'a PartitionPlan,
+        outlook: LossOutlook,
+        holders: &dyn Fn(&TopicPartition) -> ReplicaHolders,
+    ) -> Option<Self> {
+        if !matches!(log.verdict, Verdict::Delete(_)) {
+            let may_remove_records =
+                matches!(log.verdict, Verdict::Ask(_) | Verdict::Truncate(_) | Verdict::Salvage(_));
+            let has_plain_name = matches!(DirName::parse(&log.dir_name), DirName::Normal(_));
+            if !has_plain_name || (!may_remove_records && log.findings.iter().all(Finding::is_routine_note)) {
+                return None;
+            }
         }
         let mut holders = match (&log.topic_partition, &log.verdict) {
             (Some(partition), _) => holders(partition),
             // A stray dir may be of another topic with the same name.
-            (None, Verdict::Delete(deletion)) if deletion.lost_bytes > 0 => Holders::default(),
+            (None, Verdict::Delete(deletion)) if deletion.lost_bytes > 0 => ReplicaHolders::default(),
             (None, _) => return None,
         };
-        if let (None, Verdict::Ask(ask)) = (&holders.evidence, &log.verdict) {
-            holders.evidence = ask.replicas.as_deref().cloned();
+        if let (None, Verdict::Ask(decision)) = (&holders.evidence, &log.verdict) {
+            holders.evidence = decision.replicas.as_deref().cloned();
         }
         Some(Self { log, outlook, holders })
     }
@@ -106,64 +109,64 @@ impl<'a> LogLosses<'a> {
     /// replicas lose by following this one.
     fn entries(&self) -> Vec<LossEntry> {
         let mut entries = match &self.log.verdict {
-            Verdict::Ask(ask) => match ask.decided {
+            Verdict::Ask(decision) => match decision.decided {
                 OnLoss::SetAside => {
                     // Without a checkpoint, any record may have been acknowledged.
                     let end = self.log.high_watermark.or_else(|| self.end_on_disk(Offset::ZERO, None));
-                    return set_aside_entries(self.log, &self.holders, ask.lost_bytes, end);
+                    return set_aside_entries(self.log, &self.holders, decision.lost_bytes, end);
                 }
-                OnLoss::Leave => return self.damaged(|_| true).collect(),
-                OnLoss::CutHere => self.segment_cuts(LossCause::Plan),
-                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => self.recovery(Some(ask)),
+                OnLoss::Leave => return self.remaining_damage(|_| true).collect(),
+                OnLoss::CutHere => self.lost_segment_ends(LossCause::Plan),
+                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => self.lost_by_recovery(Some(decision)),
             },
-            Verdict::Truncate(cut) => self.truncation(cut).into_iter().collect(),
-            Verdict::Delete(deletion) => self.deletion(deletion).into_iter().collect(),
-            Verdict::Salvage(salvage) => self.salvage(salvage),
-            Verdict::Nothing | Verdict::Recover => self.recovery(None),
-            Verdict::Skipped { .. } => self.recorded_cut().into_iter().collect(),
+            Verdict::Truncate(cut) => self.lost_by_truncation(cut).into_iter().collect(),
+            Verdict::Delete(deletion) => self.lost_by_deletion(deletion).into_iter().collect(),
+            Verdict::Salvage(salvage) => self.lost_by_salvage(salvage),
+            Verdict::Nothing | Verdict::Recover => self.lost_by_recovery(None),
+            Verdict::Skipped { .. } => self.lost_at_recorded_damage().into_iter().collect(),
             _ => Vec::new(),
         };
-        let open = self.log.findings.iter().find(|finding| finding.code == FindingCode::HangingTransaction);
+        let open_transaction = self.log.findings.iter().find(|finding| finding.code == FindingCode::HangingTransaction);
         if let Some(last) = entries.last_mut() {
-            let first = open.and_then(|finding| finding.offset);
+            let first = open_transaction.and_then(|finding| finding.offset);
             last.open_transaction = first.filter(|offset| Some(*offset) < last.first_offset);
         }
         // Kafka does not get to the recorded damage of a partition that it cannot load.
-        let is_unread = entries.is_empty() && self.log.log_end_offset.is_none();
+        let is_not_loaded = entries.is_empty() && self.log.log_end_offset.is_none();
         let is_cut_off = |damaged: &LossEntry| {
             let mut tails = entries.iter().filter(|entry| entry.last_offset.is_none());
             tails.any(|tail| tail.first_offset.is_some() && tail.first_offset <= damaged.first_offset)
         };
-        let damaged = self.damaged(|finding| finding.survives_startup() || is_unread);
+        let damaged = self.remaining_damage(|finding| finding.survives_startup() || is_not_loaded);
         let damaged: Vec<_> = damaged.filter(|entry| !is_cut_off(entry)).collect();
         entries.extend(damaged);
-        let spread: Vec<_> = entries.iter().filter_map(|entry| self.spread(entry)).collect();
-        entries.extend(spread);
+        let on_followers: Vec<_> = entries.iter().filter_map(|entry| self.lost_on_followers(entry)).collect();
+        entries.extend(on_followers);
         entries
     }
 
     /// Returns the records that a salvage hides behind a marker, those that it drops, and the lost end of the log.
-    fn salvage(&self, salvage: &Salvage) -> Vec<LossEntry> {
+    fn lost_by_salvage(&self, salvage: &Salvage) -> Vec<LossEntry> {
         let hidden = salvage.markers().filter_map(|marker| {
             let records = marker.hidden_records?.get();
-            let entry = self.range(marker.first_offset, marker.offset, LossCause::Plan, RecordState::Valid);
+            let entry = self.range_entry(marker.first_offset, marker.offset, LossCause::Plan, RecordState::Valid);
             Some(LossEntry { count: Count::Exact(records), valid_records: Some(records), ..entry })
         });
         let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
-            let entry = self.range(first, last.plus(1), LossCause::Plan, RecordState::Damaged);
+            let entry = self.range_entry(first, last.plus(1), LossCause::Plan, RecordState::Damaged);
             let range = salvage.ranges.iter().find(|range| range.offsets.is_some_and(|[at, _]| at == first));
             let bytes = range.map_or(0, |range| range.len);
-            self.open_at_log_end(LossEntry { bytes, ..exact_if(salvage.is_exact, entry) })
+            self.unbounded_if_at_log_end(LossEntry { bytes, ..exact_if(salvage.is_exact, entry) })
         });
-        hidden.chain(dropped).chain(self.tail(None)).collect()
+        hidden.chain(dropped).chain(self.lost_tail(None)).collect()
     }
 
     /// Turns a dropped range at the end of the log into a lower bound, because no batch shows where it ended.
-    fn open_at_log_end(&self, entry: LossEntry) -> LossEntry {
+    fn unbounded_if_at_log_end(&self, entry: LossEntry) -> LossEntry {
         if entry.last_offset.map(|last| last.plus(1)) != self.log.log_end_offset {
             return entry;
         }
-        let records = if self.log.config.compact { 0 } else { entry.count.number().unwrap_or(0) };
+        let records = if self.log.config.compact { 0 } else { entry.count.value().unwrap_or(0) };
         LossEntry { last_offset: None, count: Count::at_least(records), ..entry }
     }
 
@@ -173,25 +176,25 @@ impl<'a> LogLosses<'a> {
         LossEntry { other_copies: self.holders.copies_of_range(), ..entry }
     }
 
-    fn range(&self, first: Offset, end: Offset, cause: LossCause, state: RecordState) -> LossEntry {
+    fn range_entry(&self, first: Offset, end: Offset, cause: LossCause, state: RecordState) -> LossEntry {
         self.entry((Some(first), Some(end)), cause, state)
     }
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
-        self.log.findings.iter().filter(|finding| finding.is_cut())
+        self.log.findings.iter().filter(|finding| finding.removes_bytes())
     }
 
-    /// Returns what Kafka's recovery removes. When it rebuilds the index of an old segment, it truncates only that
-    /// segment.
-    fn recovery(&self, ask: Option<&LossDecision>) -> Vec<LossEntry> {
+    /// Returns what Kafka's recovery removes. That is usually the tail. When Kafka rebuilds the index of an old
+    /// segment, it truncates only that segment, and the log continues after the gap.
+    fn lost_by_recovery(&self, decision: Option<&LossDecision>) -> Vec<LossEntry> {
         let deletes_all = self.cuts().any(|cut| cut.code == FindingCode::LogStartBeyondEnd);
         if !deletes_all
-            && ask.is_none_or(LossDecision::can_cut_here)
-            && self.cuts().any(|cut| self.inner_range(cut).is_some())
+            && decision.is_none_or(LossDecision::can_cut_here)
+            && self.cuts().any(|cut| self.gap_after_cut(cut).is_some())
         {
-            return self.segment_cuts(self.cause_of_cut());
+            return self.lost_segment_ends(self.cause_of_cut());
         }
-        self.tail(ask).into_iter().collect()
+        self.lost_tail(decision).into_iter().collect()
     }
 
     fn cause_of_cut(&self) -> LossCause {
@@ -203,7 +206,7 @@ impl<'a> LogLosses<'a> {
     }
 
     /// Returns the offsets from `cut` to the next segment, if the log continues there.
-    fn inner_range(&self, cut: &Finding) -> Option<(Offset, Offset)> {
+    fn gap_after_cut(&self, cut: &Finding) -> Option<(Offset, Offset)> {
         let first = cut.offset?;
         let log_end = self.log.log_end_offset?;
         let PartitionFile::Segment { offset: base, .. } = PartitionFile::parse(cut.file.as_ref()?) else { return None };
@@ -212,81 +215,81 @@ impl<'a> LogLosses<'a> {
     }
 
     /// Returns the offsets after the log end offset: those that recovery removes, and those that are not on disk.
-    fn tail(&self, ask: Option<&LossDecision>) -> Option<LossEntry> {
+    fn lost_tail(&self, decision: Option<&LossDecision>) -> Option<LossEntry> {
         let log = self.log;
-        let first = match ask.map(|decision| decision.reason) {
+        // A log that starts after its end is deleted whole. For a replaced segment, the first lost offset is unknown.
+        let first = match decision.map(|decision| decision.reason) {
             Some(LossReason::LogStartBeyondEnd) => log.segments.first().map(|segment| segment.base_offset),
             Some(LossReason::SwapIncomplete | LossReason::SegmentReplaced) => None,
             _ => log.log_end_offset.or_else(|| self.cuts().filter_map(|cut| cut.offset).min()),
         };
-        let is_short = first.is_some() && first < log.high_watermark;
-        if ask.is_none() && !is_short && self.cuts().next().is_none() {
+        let lacks_acknowledged = first.is_some() && first < log.high_watermark;
+        if decision.is_none() && !lacks_acknowledged && self.cuts().next().is_none() {
             return None;
         }
-        let valid = ask.map_or(Some(0), |decision| decision.lost_records);
-        let mut entry = self.cut_from(first, valid, self.cuts());
-        entry.bytes = entry.bytes.max(ask.map_or(0, |decision| decision.lost_bytes));
+        let valid = decision.map_or(Some(0), |decision| decision.lost_records);
+        let mut entry = self.tail_entry(first, valid, self.cuts());
+        entry.bytes = entry.bytes.max(decision.map_or(0, |decision| decision.lost_bytes));
         Some(entry)
     }
 
     /// Returns what startup cuts at damage that an earlier scan recorded. Only a new scan can count that.
-    fn recorded_cut(&self) -> Option<LossEntry> {
+    fn lost_at_recorded_damage(&self) -> Option<LossEntry> {
         let first = self.cuts().filter_map(|cut| cut.offset).min()?;
         Some(self.entry((Some(first), None), LossCause::StartupRecovery, RecordState::Valid))
     }
 
     /// Returns the entry for the lost end of the log, from `first` on. `cuts` are the findings that remove it, and
-    /// `valid` counts its intact records. The count is exact only if the log is dense and the scan shows its old end.
-    fn cut_from<'f>(
+    /// `valid_records` are intact. The count is exact only if the log is dense and the scan shows its old end.
+    fn tail_entry<'f>(
         &self,
         first: Option<Offset>,
-        valid: Option<u64>,
+        valid_records: Option<u64>,
         cuts: impl Iterator<Item = &'f Finding> + Clone,
     ) -> LossEntry {
         let log = self.log;
-        let state = match valid {
-            None | Some(1..) => RecordState::Valid,
-            _ if cuts.clone().any(|cut| cut.severity >= Severity::Loss) => RecordState::Damaged,
-            _ if cuts.clone().any(|cut| cut.code == FindingCode::TornTail) => RecordState::Incomplete,
-            Some(0) => RecordState::Missing,
-        };
+        let state = if valid_records == Some(0) { state_of_invalid_tail(cuts.clone()) } else { RecordState::Valid };
         let cause = match state {
             RecordState::Incomplete | RecordState::Missing => LossCause::AlreadyLost,
             _ => self.cause_of_cut(),
         };
         let entry = LossEntry {
-            valid_records: valid,
+            valid_records,
             bytes: cuts.map(|cut| cut.lost_bytes).sum(),
-            count: Count::at_least(valid.unwrap_or(0)),
+            count: Count::at_least(valid_records.unwrap_or(0)),
+            // An accepted loss is reported only as a routine note.
             accepted: log.findings.iter().any(|found| has_lost_tail(found) && found.severity == Severity::Routine),
             ..self.entry((first, None), cause, state)
         };
         let Some(first) = first else { return entry };
         // The checkpoint is some seconds old, so the log reached at least this far.
         let acknowledged = log.high_watermark.unwrap_or(first).max(first);
-        let on_disk = self.end_on_disk(first, valid);
-        // Only the first header of a damaged range was read. Where no valid batch follows, more can have been in it.
-        let mut places = log.findings.iter().filter_map(|finding| finding.damage);
-        let ends_in_damage = places.any(|place| place.first_offset >= first && place.resume_offset.is_none());
-        let known_end = on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
-        let reached = on_disk.unwrap_or(first).max(acknowledged);
-        // An emptied replica ends at offset 0, long before the records that retention has left.
+        let end_on_disk = self.end_on_disk(first, valid_records);
+        // Only the first header of a damaged range is read, so the old end is unknown if no valid batch follows.
+        let mut damages = log.findings.iter().filter_map(|finding| finding.damage);
+        let ends_in_damage = damages.any(|damage| damage.first_offset >= first && damage.resume_offset.is_none());
+        let old_end = end_on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
+        let min_old_end = end_on_disk.unwrap_or(first).max(acknowledged);
+        // If the leader refills a missing tail, the offsets below its log start offset have expired and are not
+        // counted. That matters for an emptied replica, which ends at offset 0.
         let refill =
-            self.holders.proof.filter(|proof| state == RecordState::Missing && proof.refills(first, acknowledged));
-        let kept = refill.map_or(first, |proof| proof.leader_start.clamp(first, reached));
-        let count = match known_end {
-            Some(end) if is_dense(self.log) => Count::Exact(span(first, end)),
-            _ if is_dense(self.log) => Count::at_least(span(kept, reached).max(valid.unwrap_or(0))),
-            _ => Count::at_least(valid.unwrap_or(0).max(u64::from(reached > kept))),
+            self.holders.proof.filter(|proof| state == RecordState::Missing && proof.can_refetch(first, acknowledged));
+        let first_needed = refill.map_or(first, |proof| proof.leader_start.clamp(first, min_old_end));
+        let intact = valid_records.unwrap_or(0);
+        let count = match (is_dense(log), old_end) {
+            (true, Some(end)) => Count::Exact(offset_count(first, end)),
+            (true, None) => Count::at_least(offset_count(first_needed, min_old_end).max(intact)),
+            (false, _) => Count::at_least(intact.max(u64::from(min_old_end > first_needed))),
         };
         LossEntry {
-            last_offset: known_end.map(|end| end.plus(-1)),
+            last_offset: old_end.map(|end| end.plus(-1)),
             count,
-            // What the leader lacks beyond the acknowledged records, this replica would truncate anyway.
+            // Other brokers need only have the acknowledged records, because this replica would truncate any others
+            // that the leader lacks. If a valid tail has no acknowledged record, all of it is compared instead.
             other_copies: match state {
                 RecordState::Missing => self.holders.copies_of_lost_tail(first, acknowledged),
                 RecordState::Valid if acknowledged == first => {
-                    self.holders.copies_of_tail(first, reached.max(first.plus(1)))
+                    self.holders.copies_of_tail(first, min_old_end.max(first.plus(1)))
                 }
                 _ => self.holders.copies_of_tail(first, acknowledged),
             },
@@ -295,64 +298,65 @@ impl<'a> LogLosses<'a> {
     }
 
     /// Returns the offset after the last batch that is on disk, valid or not, if the scan shows it.
-    fn end_on_disk(&self, first: Offset, valid: Option<u64>) -> Option<Offset> {
+    fn end_on_disk(&self, first: Offset, valid_records: Option<u64>) -> Option<Offset> {
         let last = self.log.segments.last()?;
         if last.valid_bytes == Some(last.bytes) {
             return last.next_offset.filter(|end| *end > first);
         }
+        // A cut with a position but no `damage` range is a partial write, whose offsets are unknown.
         let is_torn = |finding: &Finding| finding.damage.is_none() && finding.position.is_some();
         if !is_dense(self.log) || self.cuts().any(is_torn) {
             return None;
         }
-        let places = self.log.findings.iter().filter_map(|finding| finding.damage);
-        let mut records = valid?;
-        for place in places.filter(|place| place.first_offset >= first) {
-            records += span(place.first_offset, place.last_offset?.plus(1));
+        let damages = self.log.findings.iter().filter_map(|finding| finding.damage);
+        let mut records = valid_records?;
+        for damage in damages.filter(|damage| damage.first_offset >= first) {
+            records += offset_count(damage.first_offset, damage.last_offset?.plus(1));
         }
         Some(first.plus(i64::try_from(records).ok()?)).filter(|end| *end > last.base_offset.max(first))
     }
 
     /// Returns the ends of the segments that are truncated in the middle of the log, and then the end of the log.
-    fn segment_cuts(&self, cause: LossCause) -> Vec<LossEntry> {
+    fn lost_segment_ends(&self, cause: LossCause) -> Vec<LossEntry> {
         let log = self.log;
         let inner = self.cuts().filter_map(|cut| {
             // Junk after a segment's last batch holds no offsets.
-            let (first, end) = self.inner_range(cut).filter(|(first, end)| first < end)?;
+            let (first, end) = self.gap_after_cut(cut).filter(|(first, end)| first < end)?;
             let state = if cut.lost_records > Some(0) { RecordState::Valid } else { RecordState::Damaged };
-            let entry = exact_if(is_dense(log), self.range(first, end, cause, state));
+            let entry = exact_if(is_dense(log), self.range_entry(first, end, cause, state));
             Some(LossEntry { valid_records: cut.lost_records, bytes: cut.lost_bytes, ..entry })
         });
-        let is_short = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
-        let last = self.cuts().filter(|cut| self.inner_range(cut).is_none());
-        let valid = last.clone().filter_map(|cut| cut.lost_records).sum();
-        let tail =
-            (is_short || last.clone().next().is_some()).then(|| self.cut_from(log.log_end_offset, Some(valid), last));
+        let lacks_acknowledged = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
+        let end_cuts = self.cuts().filter(|cut| self.gap_after_cut(cut).is_none());
+        let valid = end_cuts.clone().filter_map(|cut| cut.lost_records).sum();
+        let loses_tail = lacks_acknowledged || end_cuts.clone().next().is_some();
+        let tail = loses_tail.then(|| self.tail_entry(log.log_end_offset, Some(valid), end_cuts));
         inner.chain(tail).collect()
     }
 
-    fn truncation(&self, cut: &Truncation) -> Option<LossEntry> {
+    fn lost_by_truncation(&self, truncation: &Truncation) -> Option<LossEntry> {
         let log = self.log;
-        let first = log.log_end_offset.unwrap_or(cut.offset);
+        let first = log.log_end_offset.unwrap_or(truncation.offset);
         let acknowledged = log.high_watermark.unwrap_or_default();
         let entry = LossEntry {
-            valid_records: cut.lost_records,
-            bytes: cut.lost_bytes,
-            other_copies: self.holders.copies_of_tail(first, cut.end_before.max(acknowledged)),
-            ..self.range(first, cut.end_before, LossCause::Plan, RecordState::Valid)
+            valid_records: truncation.lost_records,
+            bytes: truncation.lost_bytes,
+            other_copies: self.holders.copies_of_tail(first, truncation.end_before.max(acknowledged)),
+            ..self.range_entry(first, truncation.end_before, LossCause::Plan, RecordState::Valid)
         };
         // Records after a corrupt batch, or in a lost tail, are beyond `end_before`.
-        let entry = if self.cuts().next().is_some() || acknowledged > cut.end_before {
-            let reached = acknowledged.max(cut.end_before);
-            let offsets = if is_dense(self.log) { span(first, reached) } else { 0 };
-            LossEntry { last_offset: None, count: Count::at_least(offsets.max(cut.lost_records.unwrap_or(0))), ..entry }
+        let entry = if self.cuts().next().is_some() || acknowledged > truncation.end_before {
+            let reached = acknowledged.max(truncation.end_before);
+            let offsets = if is_dense(self.log) { offset_count(first, reached) } else { 0 };
+            let count = Count::at_least(offsets.max(truncation.lost_records.unwrap_or(0)));
+            LossEntry { last_offset: None, count, ..entry }
         } else {
-            let count = cut.lost_records.map_or(entry.count, Count::Exact);
-            LossEntry { count, ..entry }
+            LossEntry { count: truncation.lost_records.map_or(entry.count, Count::Exact), ..entry }
         };
         Some(entry).filter(|entry| entry.bytes > 0 || entry.last_offset.is_none())
     }
 
-    fn deletion(&self, deletion: &DeletionTotals) -> Option<LossEntry> {
+    fn lost_by_deletion(&self, deletion: &DeletionTotals) -> Option<LossEntry> {
         let state = match deletion.cost {
             DeletionCost::Leftover(_) | DeletionCost::Uploaded => return None,
             // Each key keeps its newest record.
@@ -366,8 +370,7 @@ impl<'a> LogLosses<'a> {
         let (bytes, other_copies) = match state {
             RecordState::Replica if self.log.drops_replica() => {
                 let acknowledged = self.log.high_watermark.unwrap_or_default();
-                let copies = self.holders.copies_of_tail(Offset::ZERO, acknowledged);
-                (deletion.lost_bytes, copies)
+                (deletion.lost_bytes, self.holders.copies_of_tail(Offset::ZERO, acknowledged))
             }
             RecordState::Replica => (deletion.lost_bytes, OtherCopies::Unknown),
             RecordState::Expired => (deletion.freed, OtherCopies::None),
@@ -379,7 +382,7 @@ impl<'a> LogLosses<'a> {
 
     /// Returns a copy of `entry` for the other replicas, which delete the same records if this broker leads after the
     /// plan has truncated its log or raised its log start offset.
-    fn spread(&self, entry: &LossEntry) -> Option<LossEntry> {
+    fn lost_on_followers(&self, entry: &LossEntry) -> Option<LossEntry> {
         // No other replica deletes a tail that only this one has.
         let shares_tail = entry.other_copies != OtherCopies::None
             && self.log.log_end_offset.is_some()
@@ -393,29 +396,36 @@ impl<'a> LogLosses<'a> {
     }
 
     /// Returns the corrupt ranges that stay in the log. Consumers cannot read them, unless a salvage repairs them.
-    fn damaged(&self, stays: impl Fn(&Finding) -> bool) -> impl Iterator<Item = LossEntry> {
+    fn remaining_damage(&self, stays: impl Fn(&Finding) -> bool) -> impl Iterator<Item = LossEntry> {
         let findings = self.log.findings.iter().filter(move |finding| stays(finding));
         findings.filter_map(|finding| {
             let damage = finding.damage?;
             let end = damage.last_offset.map(|last| last.plus(1));
             let range = (Some(damage.first_offset), end.or(damage.resume_offset));
-            // The size of a cut includes the valid records after the damage.
-            let has_valid = finding.is_cut() && finding.lost_records.is_some();
+            // The `lost_bytes` of a cut include the valid records after the damage, so they overstate this range.
+            let has_valid = finding.removes_bytes() && finding.lost_records.is_some();
             let bytes = if has_valid { 0 } else { finding.lost_bytes };
             Some(LossEntry { bytes, ..self.entry(range, LossCause::AlreadyLost, RecordState::Damaged) })
         })
     }
 
-    /// Returns the offsets that are in no segment.
-    fn gaps(&self) -> impl Iterator<Item = LossEntry> {
+    fn missing_segments(&self) -> impl Iterator<Item = LossEntry> {
         let gaps = self.log.findings.iter().filter(|finding| finding.code == FindingCode::SegmentMissing);
         gaps.filter_map(|gap| {
             let first = gap.offset?;
             let mut bases = self.log.segments.iter().map(|segment| segment.base_offset);
             let end = bases.find(|base| *base > first)?;
-            Some(self.range(first, end, LossCause::AlreadyLost, RecordState::Missing))
+            Some(self.range_entry(first, end, LossCause::AlreadyLost, RecordState::Missing))
         })
     }
+}
+
+/// Returns the state of a tail without any intact record, from the `cuts` that remove it.
+fn state_of_invalid_tail<'f>(mut cuts: impl Iterator<Item = &'f Finding> + Clone) -> RecordState {
+    if cuts.clone().any(|cut| cut.severity >= Severity::Loss) {
+        return RecordState::Damaged;
+    }
+    if cuts.any(|cut| cut.code == FindingCode::TornTail) { RecordState::Incomplete } else { RecordState::Missing }
 }
 
 fn exact_if(is_exact: bool, entry: LossEntry) -> LossEntry {
@@ -428,36 +438,37 @@ fn exact_if(is_exact: bool, entry: LossEntry) -> LossEntry {
 /// Returns the entry of a replica that moves to the quarantine whole, and one for the records that its leader lacks.
 ///
 /// `end` is the offset after its acknowledged records, if that is known.
-fn set_aside_entries(log: &PartitionPlan, holders: &Holders, bytes: u64, end: Option<Offset>) -> Vec<LossEntry> {
+fn set_aside_entries(log: &PartitionPlan, holders: &ReplicaHolders, bytes: u64, end: Option<Offset>) -> Vec<LossEntry> {
     let first = log.segments.first().map(|segment| segment.base_offset);
     let entry = LossEntry::new(&log.dir_name, (first, None), LossCause::Plan, RecordState::Replica);
     let first = first.unwrap_or_default();
     let other_copies = end.map_or_else(|| holders.copies_of_range(), |end| holders.copies_of_tail(first, end));
     let mut entry = LossEntry { bytes, other_copies, ..entry };
     let same_until = holders.proof.map(CopyProof::same_until);
-    let Some(cut) = same_until.filter(|offset| first < *offset && Some(*offset) < end) else {
+    let Some(diverges_at) = same_until.filter(|offset| first < *offset && Some(*offset) < end) else {
         return vec![entry];
     };
-    (entry.last_offset, entry.other_copies) = (Some(cut.plus(-1)), OtherCopies::Proved);
-    let offsets = if is_dense(log) { end.map_or(0, |end| span(cut, end)) } else { 0 };
+    entry.last_offset = Some(diverges_at.plus(-1));
+    entry.other_copies = OtherCopies::Proved;
+    let offsets = if is_dense(log) { end.map_or(0, |end| offset_count(diverges_at, end)) } else { 0 };
     let only_here = LossEntry {
         count: Count::at_least(offsets),
         other_copies: OtherCopies::None,
-        ..LossEntry::new(&log.dir_name, (Some(cut), None), LossCause::Plan, RecordState::Valid)
+        ..LossEntry::new(&log.dir_name, (Some(diverges_at), None), LossCause::Plan, RecordState::Valid)
     };
     vec![entry, only_here]
 }
 
 /// What is known about the other replicas of a partition.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Holders {
+pub(crate) struct ReplicaHolders {
     /// The other brokers that the partition is assigned to; `None` if they are unknown.
     pub(crate) others: Option<Vec<i32>>,
     pub(crate) evidence: Option<ReplicaEvidence>,
     pub(crate) proof: Option<CopyProof>,
 }
 
-impl Holders {
+impl ReplicaHolders {
     pub(crate) fn is_sole_replica(&self) -> bool {
         self.others.as_ref().is_some_and(Vec::is_empty)
     }
@@ -472,7 +483,7 @@ impl Holders {
         }
         let answered = self.evidence.as_ref().filter(|evidence| evidence.source == EvidenceSource::Cluster);
         let ends = answered.map_or(&[][..], |evidence| &evidence.ends);
-        let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
+        let lacks = |id: &i32| ends.iter().any(|(broker, end)| broker == id && *end <= first);
         match &self.others {
             Some(others) if others.iter().all(lacks) => OtherCopies::None,
             _ => OtherCopies::Unknown,
@@ -481,7 +492,7 @@ impl Holders {
 
     /// Like `copies_of_tail`, for a tail of which no byte is left to compare with the leader.
     pub(crate) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> OtherCopies {
-        if self.proof.is_some_and(|proof| proof.refills(first, end)) {
+        if self.proof.is_some_and(|proof| proof.can_refetch(first, end)) {
             return OtherCopies::Proved;
         }
         self.copies_of_tail(first, end)
@@ -506,33 +517,36 @@ pub(crate) fn signs_of_lost_writes(plan: &RecoveryPlan) -> impl Iterator<Item = 
 }
 
 fn has_sign_of_lost_writes(log: &PartitionPlan) -> bool {
-    let cuts = || log.findings.iter().filter(|finding| finding.is_cut());
-    let is_short = log.findings.iter().any(|finding| finding.code == FindingCode::EndBelowHighWatermark)
+    let cuts = || log.findings.iter().filter(|finding| finding.removes_bytes());
+    let lacks_acknowledged = log.findings.iter().any(|finding| finding.code == FindingCode::EndBelowHighWatermark)
         && cuts().all(|cut| cut.severity < Severity::Loss)
         && !matches!(log.verdict, Verdict::Truncate(_));
-    // A salvage fills a lost end up to the checkpoint, which is older than the last write.
-    let lost = log.verdict.salvage().map(Salvage::lost_offsets);
-    let end = lost.and_then(|ranges| Some(ranges.last()?[1].plus(1)));
-    is_short
-        || end.is_some() && end == log.log_end_offset
+    // A salvage fills a lost end only up to the checkpointed high watermark, so later writes may be missing too.
+    let lost_runs = log.verdict.salvage().map(Salvage::lost_offsets);
+    let lost_until = lost_runs.and_then(|runs| runs.last().map(|[_, last]| last.plus(1)));
+    let salvages_lost_end = lost_until.is_some() && lost_until == log.log_end_offset;
+    // Kafka rolls a segment only to append to the new one, so an empty active segment suggests a lost append.
+    let has_empty_active_segment = matches!(log.segments.as_slice(), [_, .., active] if active.bytes == 0);
+    lacks_acknowledged
+        || salvages_lost_end
+        || has_empty_active_segment
         || cuts().any(|cut| cut.code == FindingCode::ZeroTail)
-        // Kafka rolls a segment in order to append to it, and then syncs the older one.
-        || matches!(log.segments.as_slice(), [_, .., active] if active.bytes == 0)
 }
 
-/// Checks whether the plan `applied`, and not a power failure, made the log look short in the later scan `now`. The
-/// plan either cut the log there, or removed the marker of the clean shutdown that left the log so.
-pub(crate) fn explains_sign(applied: &LogDirPlan, now: &PartitionPlan) -> bool {
+/// Checks whether the earlier plan `applied`, and not a power failure, explains why the log looks short in the scan
+/// `now`. Either the plan truncated the log to its present end, or it found a clean shutdown that no write has
+/// followed. The log must have no new cut, and no new high watermark beyond its end.
+pub(crate) fn plan_explains_short_log(applied: &LogDirPlan, now: &PartitionPlan) -> bool {
     let last_base = now.segments.last().map(|segment| segment.base_offset);
     let end = now.log_end_offset.or(last_base);
     let marker = applied.stamps.iter().find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
     let logs = now.stamps.iter().filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
-    let written = logs.map(|stamp| stamp.mtime_ns).max();
-    let was_closed = applied.stop == StopState::Clean && written <= marker.map(|stamp| stamp.mtime_ns);
-    applied.partitions.iter().any(|then| {
-        then.dir_name == now.dir_name
-            && (was_closed || then.verdict.is_applied() && then.log_end_offset == end)
-            && (now.high_watermark <= end || now.high_watermark == then.high_watermark)
-            && !now.findings.iter().any(Finding::is_cut)
+    let last_write_ns = logs.map(|stamp| stamp.mtime_ns).max();
+    let was_closed = applied.stop == StopState::Clean && last_write_ns <= marker.map(|stamp| stamp.mtime_ns);
+    applied.partitions.iter().any(|planned| {
+        planned.dir_name == now.dir_name
+            && (was_closed || planned.verdict.is_applied() && planned.log_end_offset == end)
+            && (now.high_watermark <= end || now.high_watermark == planned.high_watermark)
+            && !now.findings.iter().any(Finding::removes_bytes)
     })
 }

@@ -89,24 +89,30 @@ pub(crate) struct Backup {
 impl Backup {
     /// Makes a backup from a log's newest snapshot and its segments. Returns `None` if the log has lost records.
     pub(crate) fn new(origin: BackupOrigin, files: LogFiles) -> Option<Self> {
-        let all = ReadableRecords::of_files(&files);
+        let all = ReadableRecords::from_memory(&files);
         // A running node may be writing its last batch.
-        if !all.is_whole() || all.has_torn_tail && origin.source == BackupSource::StoppedNode {
+        if !all.is_gapless_metadata() || all.has_torn_tail && origin.source == BackupSource::StoppedNode {
             return None;
         }
-        let files = joined(files, Offset(i64::MAX));
-        let records = ReadableRecords::of_files(&files);
-        (records.is_whole() && records.applied == all.applied).then_some(Self { origin, records, files })
+        // Keep every whole batch after the snapshot, and check that the joined files replay the same number of records.
+        let files = join_segments(files, Offset(i64::MAX));
+        let records = ReadableRecords::from_memory(&files);
+        (records.is_gapless_metadata() && records.applied_count == all.applied_count).then_some(Self {
+            origin,
+            records,
+            files,
+        })
     }
 
     /// Returns the backup without the records from `high_watermark` on, or `None` if too few remain.
-    pub(crate) fn committed(self, high_watermark: Offset) -> Option<Self> {
-        Self::new(self.origin, joined(self.files, high_watermark))
+    pub(crate) fn only_committed(self, high_watermark: Offset) -> Option<Self> {
+        Self::new(self.origin, join_segments(self.files, high_watermark))
     }
 
     /// Returns the time of the last record, or else of the backup.
     pub(crate) fn as_of(&self) -> Timestamp {
-        Some(self.records.timestamp()).filter(|time| time.0 > 0).unwrap_or(self.origin.created)
+        let last_record = self.records.timestamp();
+        if last_record.0 > 0 { last_record } else { self.origin.created }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -152,8 +158,8 @@ impl Backup {
             files.push((entry.name, file.to_vec()));
             rest = after;
         }
-        let records = ReadableRecords::of_files(&files);
-        if !rest.is_empty() || !records.is_whole() {
+        let records = ReadableRecords::from_memory(&files);
+        if !rest.is_empty() || !records.is_gapless_metadata() {
             return Err(BackupError::Incomplete);
         }
         Ok(Self { origin: header.origin, records, files })
@@ -176,9 +182,7 @@ impl Backup {
     /// name, it orders the backups also after the clock was wrong.
     pub(crate) fn end_in_name(cluster_id: &str, name: &str) -> Option<LogEnd> {
         let rest = name.strip_prefix(&Self::name_prefix(cluster_id))?.strip_suffix(SUFFIX)?;
-        let [_, epoch, offset] = rest.split('-').collect::<Vec<_>>()[..] else {
-            return None;
-        };
+        let [_, epoch, offset] = rest.split('-').collect::<Vec<_>>()[..] else { return None };
         Some(LogEnd { epoch: epoch.parse().ok()?, offset: Offset(offset.parse().ok()?) })
     }
 
@@ -214,42 +218,43 @@ impl Backup {
 
     /// Checks whether the log may have been rebuilt between this backup and the `later` one, on any host.
     ///
-    /// A rebuild adds its margin to the highest epochs that it finds. For the log's own epoch that is 0 if the log is lost,
-    /// so a second rebuild shows only in the leader epochs.
+    /// A rebuild adds `EPOCH_MARGIN` to the highest epochs that it finds, which is far more than elections add. A lost
+    /// log counts as epoch 0, so its second rebuild shows only as a jump in the partitions' leader epochs.
     pub(crate) fn precedes_rebuild(&self, later: &Self) -> bool {
         let old = &self.records;
         let new = &later.records;
-        let mut rises = old.image.topics().filter_map(|(name, topic)| {
+        let mut epoch_rises = old.image.topics().filter_map(|(name, topic)| {
             let after = new.image.topic(name)?.partitions.get(0)?.leader_epoch.0;
             Some(after.saturating_sub(topic.partitions.get(0)?.leader_epoch.0))
         });
-        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN || rises.any(|rise| rise > EPOCH_MARGIN / 2)
+        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN || epoch_rises.any(|rise| rise > EPOCH_MARGIN / 2)
     }
 
     /// Checks whether a rebuild on `node` can use the backup. An earlier cluster may have had the same id.
-    pub(crate) fn fits(&self, node: &LocalNode) -> bool {
+    pub(crate) fn is_usable_on(&self, node: &LocalNode) -> bool {
         let image = &self.records.image;
         let mut ids = node.replicas.iter().map(|replica| replica.facts.topic_id);
+        let cannot_compare = node.replicas.is_empty() || image.topics().next().is_none();
         self.origin.cluster_id == node.cluster_id()
             && self.records.unknown_record.is_none()
-            && (node.replicas.is_empty()
-                || image.topics().next().is_none()
-                || ids.any(|id| image.topic_name(id).is_some()))
+            && (cannot_compare || ids.any(|id| image.topic_name(id).is_some()))
     }
 
     /// Checks whether restoring the backup loses less than `advice`, a repair that uses only the node's own records.
     /// The backup must have all of the node's changes, unless the node has lost its feature levels or all its topics.
     pub(crate) fn improves_on(&self, node: &LocalNode, advice: RecommendedRepair) -> bool {
-        let own = node.records.fullest();
+        // These include the records in `.deleted` segments. A *lasting* change is one that outlives a restart.
+        let own = node.records.most_complete();
         let end = self.records.end;
-        let drops_nothing = own.last_change <= end;
+        let drops_nothing = own.last_lasting_change <= end;
         match advice {
             RecommendedRepair::Rebuild => {
-                drops_nothing || own.image.feature(METADATA_VERSION).is_none() || self.is_forgotten_by(own)
+                drops_nothing || own.image.feature_level(METADATA_VERSION).is_none() || self.is_forgotten_by(own)
             }
+            // A merge keeps all readable records, so the backup must also have some that the node has lost.
             RecommendedRepair::Merge => {
                 let has_lost_end = node.diagnosis.lacks_end && own.end < end;
-                drops_nothing && (has_lost_end || own.losses.iter().any(|offset| *offset < end.offset))
+                drops_nothing && (has_lost_end || own.loss_offsets.iter().any(|offset| *offset < end.offset))
             }
             _ => false,
         }
@@ -261,20 +266,20 @@ fn checksum(bytes: &[u8]) -> String {
 }
 
 /// Joins the segments into one that has only the whole batches between the snapshot and `end`.
-fn joined(files: LogFiles, end: Offset) -> LogFiles {
+fn join_segments(files: LogFiles, end: Offset) -> LogFiles {
     let (segments, mut kept): (LogFiles, LogFiles) =
         files.into_iter().partition(|(name, _)| PartitionFile::parse(name).is_log());
     let ends = kept.iter().filter_map(|(name, _)| match PartitionFile::parse(name) {
         PartitionFile::MetadataSnapshot { end_offset, .. } => Some(end_offset),
         _ => None,
     });
-    let covered = ends.max().unwrap_or(Offset::ZERO);
+    let snapshot_end = ends.max().unwrap_or(Offset::ZERO);
     let mut start = None;
     let mut log = Vec::new();
     for (_, bytes) in &segments {
         let mut rest = bytes.as_slice();
         while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
-            if batch.header().next_offset() > covered && batch.header().next_offset() <= end {
+            if batch.header().next_offset() > snapshot_end && batch.header().next_offset() <= end {
                 start.get_or_insert(batch.header().base_offset);
                 log.extend(rest.get(..rest.len() - after.len()).unwrap_or_default());
             }

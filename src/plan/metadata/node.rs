@@ -1,8 +1,8 @@
 //! What a stopped KRaft node holds (its metadata log, partition dirs and settings), as the input for repairing that
-//! log.
+//! log. "The log" is the metadata log, whereas `logs()` returns partition dirs.
 //!
 //! [`LocalNode`] is this host's node. [`NodeFacts`] is the form that `metadata export` writes for the other hosts, and
-//! has no secrets.
+//! has no secrets. A *stray* is a partition dir that Kafka has renamed to `-stray`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use crate::format::file_name::{DirName, PartitionFile, REMOTE_LOG_INDEX_CACHE, l
 use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
-use crate::metadata::features;
+use crate::metadata::feature_levels;
 use crate::metadata::inspection::{LogEnd, LogInspection, ReadableRecords};
 use crate::metadata::release_support::is_newer_than_known;
 use crate::plan::preflight::{
@@ -48,8 +48,8 @@ const EXPORTED_SETTINGS: [&str; 15] = [
     "transaction.state.log.num.partitions",
 ];
 
-/// A voter that has lost its vote skips this many epochs. Elections without a winner leave no trace in the log, and
-/// Kafka 3 holds about one a second while the quorum has no majority.
+/// A voter that has lost its `quorum-state` skips this many epochs, to get past any in which it has voted. Elections
+/// without a winner leave no trace in the log, and Kafka 3 holds about one a second while the quorum has no majority.
 const LOST_VOTE_MARGIN: i32 = 1_000_000;
 
 /// What one node knows about the cluster. It is only meant as input for `--facts` on another node.
@@ -151,7 +151,6 @@ impl NodeFacts {
 }
 
 impl ReplicaFacts {
-    /// Returns `topic-partition`.
     pub(super) fn name(&self) -> String {
         format!("{}-{}", self.topic, self.partition)
     }
@@ -175,8 +174,8 @@ pub(super) fn choose_dir<T: Copy>(
 ) -> Result<Option<T>, MetadataRefusal> {
     let (strays, live): (Vec<&T>, Vec<&T>) = dirs.iter().partition(|dir| facts(dir).is_stray);
     let has_records = |dir: &&T| !facts(dir).is_empty();
-    let filled: Vec<&T> = strays.iter().copied().filter(has_records).collect();
-    match (live.as_slice(), filled.as_slice()) {
+    let strays_with_records: Vec<&T> = strays.iter().copied().filter(has_records).collect();
+    match (live.as_slice(), strays_with_records.as_slice()) {
         ([only], _) if has_records(only) => Ok(Some(**only)),
         ([] | [_], [only]) => Ok(Some(**only)),
         ([] | [_], []) => Ok(live.first().or(strays.first()).map(|dir| **dir)),
@@ -191,7 +190,7 @@ pub(super) fn choose_dir<T: Copy>(
 
 /// Checks that `others` are distinct nodes of the cluster of `own`.
 pub(crate) fn check_facts(own: &NodeFacts, others: &[NodeFacts]) -> Result<(), MetadataRefusal> {
-    let mut seen = BTreeSet::from([own.node_id]);
+    let mut node_ids = BTreeSet::from([own.node_id]);
     for other in others {
         let id = other.node_id;
         let host = &other.host;
@@ -203,7 +202,7 @@ pub(crate) fn check_facts(own: &NodeFacts, others: &[NodeFacts]) -> Result<(), M
                 ))
                 .hint("Pass only the facts of this cluster's nodes."));
         }
-        if !seen.insert(id) {
+        if !node_ids.insert(id) {
             return Err(RefusalKind::Conflict
                 .because(format!("two sets of facts are of node {id}"))
                 .hint("Pass one file for each node: the one that was exported last."));
@@ -224,7 +223,6 @@ pub(crate) struct LocalReplica {
 pub(crate) struct LocalNode {
     pub(crate) startup: StartupFacts,
     pub(crate) log: MetadataLogFacts,
-    /// The entries of `server.properties`.
     pub(crate) properties: BTreeMap<String, String>,
     pub(crate) diagnosis: MetadataDiagnosis,
     pub(crate) records: ReadableRecords,
@@ -260,12 +258,12 @@ impl LocalNode {
     }
 
     /// Returns the log dir that holds the metadata log, or should hold it.
-    pub(crate) fn home(&self) -> Option<&LogDirFacts> {
-        self.startup.metadata_home()
+    pub(crate) fn metadata_home(&self) -> Option<&LogDirFacts> {
+        self.startup.metadata_log_dir()
     }
 
     pub(crate) fn dir(&self) -> Option<&PartitionFacts> {
-        self.home()?.metadata_log()
+        self.metadata_home()?.metadata_log()
     }
 
     pub(crate) fn inspection(&self) -> Option<&LogInspection> {
@@ -277,7 +275,7 @@ impl LocalNode {
     }
 
     pub(crate) fn meta(&self) -> Option<MetaProperties> {
-        self.home()?.meta_properties()
+        self.metadata_home()?.meta_properties()
     }
 
     pub(crate) fn cluster_id(&self) -> String {
@@ -289,7 +287,7 @@ impl LocalNode {
     }
 
     /// Returns the entries of a comma-separated setting.
-    pub(crate) fn list(&self, key: &str) -> impl Iterator<Item = &str> + use<'_> {
+    pub(crate) fn list_property(&self, key: &str) -> impl Iterator<Item = &str> + use<'_> {
         let entries = self.property(key).unwrap_or_default().split(',');
         entries.map(str::trim).filter(|entry| !entry.is_empty())
     }
@@ -304,7 +302,7 @@ impl LocalNode {
     }
 
     pub(crate) fn quorum_state(&self) -> Option<QuorumState> {
-        QuorumState::parse(self.home()?.quorum_state.bytes()?).ok()
+        QuorumState::parse(self.metadata_home()?.quorum_state.bytes()?).ok()
     }
 
     /// Returns a `quorum-state` in an epoch after `highest` in which this node has never voted, if it is one of
@@ -313,7 +311,7 @@ impl LocalNode {
     /// Without the file, a voter can vote twice in one epoch, which allows two leaders. It also forgets that it was the
     /// leader, and Kafka 4 exits when another voter then tells it so.
     /// An observer must not get a higher epoch, because it cannot start an election.
-    pub(super) fn next_vote(&self, records: &ReadableRecords, highest: i32) -> Option<Vec<u8>> {
+    pub(super) fn next_quorum_state(&self, records: &ReadableRecords, highest: i32) -> Option<Vec<u8>> {
         let directory_id = self.meta().and_then(|meta| meta.directory_id);
         let is_voter = match (&records.voters, &self.log.quorum) {
             (Some(voters), _) => {
@@ -330,6 +328,7 @@ impl LocalNode {
             Some(state) => highest.max(state.leader_epoch.0).checked_add(1),
             None => highest.checked_add(LOST_VOTE_MARGIN),
         };
+        // `None` means that no leader is known.
         Some(QuorumState::encode_without_vote(LeaderEpoch(epoch?), None))
     }
 
@@ -337,7 +336,7 @@ impl LocalNode {
     /// created them. They are from before this log began.
     pub(crate) fn topics_before_log(&self) -> BTreeSet<&str> {
         let records = &self.records;
-        if !records.has_whole_history || !records.is_whole() {
+        if !records.has_whole_history || !records.is_gapless_metadata() {
             return BTreeSet::new();
         }
         let strays =
@@ -356,7 +355,8 @@ impl LocalNode {
         segments.map(|file| Timestamp(file.mtime_ns / 1_000_000)).max()
     }
 
-    /// Returns whether records may be missing at the end of the log.
+    /// Returns whether records may be missing at the end of the log: its last batch is torn, or other files reach
+    /// further.
     pub(super) fn may_lack_end(&self) -> bool {
         self.records.has_torn_tail
             || self.diagnosis.lacks_end
@@ -372,14 +372,14 @@ impl LocalNode {
 
     /// Refuses a node whose identity or files rule out every repair.
     pub(crate) fn check_repairable(&self) -> Result<(), MetadataRefusal> {
-        if self.diagnosis.is_of_vendor {
+        if self.diagnosis.is_confluent_server {
             return Err(RefusalKind::VersionUnsupported
                 .because(
                     "the metadata is that of Confluent Server, which krescue does not understand and never repairs",
                 )
                 .hint("Nothing was changed. Follow the vendor's procedure."));
         }
-        let (Some(home), Some(_)) = (self.home(), &self.log.quorum) else {
+        let (Some(home), Some(_)) = (self.metadata_home(), &self.log.quorum) else {
             return Err(RefusalKind::NotApplicable
                 .because("the node's role is unknown, and the repair depends on it")
                 .hint("Name the node's server.properties with --config."));
@@ -414,13 +414,13 @@ impl LocalNode {
     /// Refuses to write or to describe records if krescue does not know the node's release or one of its records.
     pub(crate) fn check_understood(&self) -> Result<(), MetadataRefusal> {
         check_release(self.id(), self.startup.version)?;
-        check_known(&self.records, "the metadata log")
+        check_records_known(&self.records, "the metadata log")
     }
 
     /// Refuses unless every partition on this host is among [`Self::replicas`].
     pub(crate) fn check_partitions_known(&self) -> Result<(), MetadataRefusal> {
         let is_broker = self.log.quorum.as_ref().is_some_and(|config| config.is_broker);
-        let is_absent = |dir: &&LogDirFacts| dir.state != DirListing::Listed || dir.meta_properties().is_none();
+        let is_absent = |dir: &&LogDirFacts| dir.listing != DirListing::Listed || dir.meta_properties().is_none();
         if is_broker && let Some(dir) = self.startup.dirs.iter().find(is_absent) {
             return Err(RefusalKind::Incomplete
                 .because(format!(
@@ -431,12 +431,12 @@ impl LocalNode {
         }
         let logs = || self.startup.dirs.iter().flat_map(LogDirFacts::logs);
         let live: BTreeSet<_> = logs()
-            .filter(|log| matches!(log.parsed, DirName::Normal(_) | DirName::Stray(_)))
-            .filter_map(|log| log.parsed.partition())
+            .filter(|log| matches!(log.parsed_name, DirName::Normal(_) | DirName::Stray(_)))
+            .filter_map(|log| log.parsed_name.partition())
             .collect();
-        let is_unusable = |log: &&PartitionFacts| match &log.parsed {
-            DirName::Normal(_) => log.unreadable.is_some() || log.bytes() > 0 && log.topic_id().is_none(),
-            DirName::Stray(_) => log.unreadable.is_some(),
+        let is_unusable = |log: &&PartitionFacts| match &log.parsed_name {
+            DirName::Normal(_) => log.list_error.is_some() || log.bytes() > 0 && log.topic_id().is_none(),
+            DirName::Stray(_) => log.list_error.is_some(),
             DirName::Future(partition) => !live.contains(partition),
             _ => false,
         };
@@ -460,32 +460,34 @@ impl LocalNode {
             cluster_id: self.cluster_id(),
             node_id: self.id(),
             host: host.to_owned(),
-            roles: self.list("process.roles").map(str::to_owned).collect(),
+            roles: self.list_property("process.roles").map(str::to_owned).collect(),
             log: self.log_copy(),
             replicas: self.replicas.iter().map(|replica| replica.facts.clone()).collect(),
             setup: Some(self.setup()),
         }
     }
 
+    /// Summarizes the metadata log. Other files can prove that it once reached further: a broker's epoch is the offset
+    /// of its registration, and a partition may hold a producer id that the readable records never allocated.
     fn log_copy(&self) -> MetadataLogCopy {
         let records = &self.records;
         let is_complete = self.inspection().is_some_and(LogInspection::is_complete) && !self.diagnosis.lacks_end;
-        let traces = self.log.traces.as_ref();
+        let traces = self.log.evidence.as_ref();
         let unallocated = traces.and_then(|traces| traces.unallocated_producer.as_ref());
         let next_id = records.state.next_producer_id;
-        let registered = traces.and_then(|traces| traces.broker_epoch).map(Offset);
+        let registration_offset = traces.and_then(|traces| traces.broker_epoch).map(Offset);
         let entries = self.dir().into_iter().flat_map(|dir| &dir.entries);
-        let named = entries.filter_map(|entry| leading_offset(&entry.name)).max();
-        let voted = self.quorum_state().map_or(0, |state| state.leader_epoch.0);
+        let highest_in_names = entries.filter_map(|entry| leading_offset(&entry.name)).max();
+        let vote_epoch = self.quorum_state().map_or(0, |state| state.leader_epoch.0);
         MetadataLogCopy {
             is_intact: is_complete && self.diagnosis.has_records,
             end: records.end,
-            last_change: records.last_change,
+            last_change: records.last_lasting_change,
             highest: LogEnd {
-                epoch: records.end.epoch.max(voted),
-                offset: records.end.offset.max(named.max(registered).unwrap_or_default()),
+                epoch: records.end.epoch.max(vote_epoch),
+                offset: records.end.offset.max(highest_in_names.max(registration_offset).unwrap_or_default()),
             },
-            features: features(&records.image),
+            features: feature_levels(&records.image),
             topic_ids: records.image.topics().map(|(_, topic)| topic.topic_id).collect(),
             brokers: recorded_brokers(records),
             next_producer_id: unallocated.map_or(next_id, |(id, _)| next_id.max(*id)),
@@ -497,8 +499,9 @@ impl LocalNode {
         let dirs = &self.startup.dirs;
         let setting = |key: &str| Some((key.to_owned(), self.property(key)?.to_owned()));
         let mut mechanisms =
-            (self.properties.iter()).filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
+            self.properties.iter().filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
         NodeSetup {
+            // A release that is too new is exported even if uncertain, so that a repair on another node refuses it.
             kafka_version: (self.log.is_release_certain || is_newer_than_known(version)).then_some(version),
             properties: EXPORTED_SETTINGS.into_iter().filter_map(setting).collect(),
             log_dirs: dirs.iter().filter(|dir| dir.has_logs).count(),
@@ -524,15 +527,13 @@ pub(super) fn check_release(id: i32, version: KafkaVersion) -> Result<(), Metada
 }
 
 /// Refuses records that krescue cannot copy. `place` names their log.
-pub(super) fn check_known(records: &ReadableRecords, place: &str) -> Result<(), MetadataRefusal> {
-    records.unknown_record.as_ref().map_or(Ok(()), |what| {
-        Err(RefusalKind::Conflict.because(format!("in {place}, {what}")).hint(
-            "A newer Kafka release or another distribution wrote this log. Use a version of krescue that supports it.",
-        ))
-    })
+pub(super) fn check_records_known(records: &ReadableRecords, place: &str) -> Result<(), MetadataRefusal> {
+    let Some(what) = &records.unknown_record else { return Ok(()) };
+    Err(RefusalKind::Conflict.because(format!("in {place}, {what}")).hint(
+        "A newer Kafka release or another distribution wrote this log. Use a version of krescue that supports it.",
+    ))
 }
 
-/// Returns the brokers that are registered or have a replica.
 pub(super) fn recorded_brokers(records: &ReadableRecords) -> BTreeSet<i32> {
     let partitions = records.image.topics().flat_map(|(_, topic)| topic.partitions.values());
     let assigned = partitions.flat_map(|partition| partition.replicas.iter().copied());
@@ -540,9 +541,7 @@ pub(super) fn recorded_brokers(records: &ReadableRecords) -> BTreeSet<i32> {
 }
 
 fn local_replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFacts) -> Option<LocalReplica> {
-    let (DirName::Normal(partition) | DirName::Stray(partition)) = &log.parsed else {
-        return None;
-    };
+    let (DirName::Normal(partition) | DirName::Stray(partition)) = &log.parsed_name else { return None };
     let checkpointed = log.leader_epochs();
     let epochs = checkpointed.iter().chain(&log.epochs_in_log).flatten();
     let highest_epoch = epochs.map(|entry| entry.epoch.0).max().unwrap_or(-1);
@@ -555,7 +554,7 @@ fn local_replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFact
             partition: partition.partition,
             topic_id: log.topic_id()?,
             directory_id,
-            is_stray: matches!(log.parsed, DirName::Stray(_)),
+            is_stray: matches!(log.parsed_name, DirName::Stray(_)),
             bytes: log.bytes(),
             end: ExportedEnd {
                 last_epoch: if end_offset > Offset::ZERO { highest_epoch } else { -1 },

@@ -9,19 +9,19 @@ use super::refusal::{listed, nodes_text};
 use super::rewrite::{MergeInputs, configured_endpoints};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::metadata::inspection::{AccessKind, CreatedTwice, LogEnd, ReadableRecords};
+use crate::metadata::inspection::{AccessKind, LogEnd, ReadableRecords, TopicCreatedTwice};
 use crate::plan::preflight::{METADATA_LOG_DIR, QuorumRole};
 use crate::terms::{CommandLine, Placeholder, Timestamp};
 
 /// Returns the hint that copying another node's intact log is better than a rebuild.
-pub(super) fn prefer_copy() -> String {
+pub(super) fn prefer_copy_hint() -> String {
     format!(
         "If another node has an intact metadata log, its copy loses nothing: {}",
         CommandLine::metadata_repair().from(Placeholder::Dir)
     )
 }
 
-pub(super) fn export_facts() -> String {
+pub(super) fn export_facts_hint() -> String {
     let export = CommandLine::metadata_export();
     format!("Run {export} > FILE on every other node, stopped, and pass the files with --facts.")
 }
@@ -33,12 +33,12 @@ fn warning(code: FindingCode, text: impl Into<String>) -> Finding {
 }
 
 /// Returns the findings that say which settings and ACLs a rebuild loses, and who has access to the cluster afterward.
-pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec<Finding> {
-    let acls = records.state.count(AccessKind::Acl);
+pub(super) fn lost_settings(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec<Finding> {
+    let acls = records.state.access_count(AccessKind::Acl);
     let kept = format!(
         "{}, {} and {}",
         counted(acls, "ACL"),
-        counted(records.state.count(AccessKind::ScramCredential), "SCRAM credential"),
+        counted(records.state.access_count(AccessKind::ScramCredential), "SCRAM credential"),
         counted(records.image.quotas().len(), "quota"),
     );
     let unrecoverable = "Topic and broker settings, ACLs, SCRAM credentials, quotas and delegation tokens in the lost records cannot be rebuilt.";
@@ -47,14 +47,14 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
             "{cause} {unrecoverable} The readable records are kept, with {kept}. Any that a lost record had revoked is valid again."
         )
     };
-    let text = match (inputs.backup_time(), records.losses.first()) {
+    let text = match (inputs.backup_time(), records.loss_offsets.first()) {
         (Some(time), _) => format!(
             "The backup ends at {}, and restores {kept}. Topic and broker settings, ACLs, SCRAM credentials, quotas, \
              delegation tokens and feature levels may have changed since. Such changes are lost, and any access that was \
              revoked since is valid again.",
             time.utc_text()
         ),
-        _ if records.applied == 0 => {
+        (None, _) if records.applied_count == 0 => {
             format!("No record of the old metadata log can be read. {unrecoverable}")
         }
         (None, Some(first)) => {
@@ -70,12 +70,12 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
 /// Names each topic that the log creates twice, and says what becomes of the first one's directories.
 pub(super) fn created_twice(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Vec<Finding> {
     let on_disk = inputs.topics_on_disk();
-    let findings = records.created_twice.iter().map(|CreatedTwice { name, first, second }| {
+    let findings = records.topics_created_twice.iter().map(|TopicCreatedTwice { name, first_id, second_id }| {
         let text = format!(
-            "The log creates topic {name} twice with no deletion in between: with id {first}, and then with id {second}. \
+            "The log creates topic {name} twice with no deletion in between: with id {first_id}, and then with id {second_id}. \
              The plan keeps the second."
         );
-        if first == second || !on_disk.contains(first) {
+        if first_id == second_id || !on_disk.contains(first_id) {
             return warning(FindingCode::MetadataLost, text);
         }
         let text = format!("{text} Directories with the first id still exist, and Kafka renames them to -stray.");
@@ -112,13 +112,12 @@ pub(super) fn brokers_included(brokers: &BTreeSet<i32>) -> Finding {
 }
 
 pub(super) fn lost_topics(names: &BTreeSet<&str>) -> Option<Finding> {
-    names.first()?;
     let text = format!("These topics have no directory left, and will not exist: {}.", listed(names));
-    Some(Finding::new(FindingCode::FactsMissing, Severity::Loss, text))
+    (!names.is_empty()).then(|| Finding::new(FindingCode::FactsMissing, Severity::Loss, text))
 }
 
 /// Names the partitions that wait for a missing broker, and those that start empty.
-pub(super) fn partitions(offline: &[String], emptied: &[String]) -> Vec<Finding> {
+pub(super) fn offline_and_empty_partitions(offline: &[String], emptied: &[String]) -> Vec<Finding> {
     let mut findings = Vec::new();
     if !offline.is_empty() {
         let text =
@@ -152,7 +151,6 @@ pub(super) fn end_of_copy(end: Timestamp, sees_partitions: bool) -> Finding {
     ))
 }
 
-/// Says that this node's newer records give way to a copy.
 pub(super) fn newer_records_dropped(copy_end: LogEnd, own_change: LogEnd) -> Finding {
     let text = format!(
         "The copy ends at offset {}, and this node's log has changes up to offset {}. The plan does not use them.",
@@ -179,9 +177,8 @@ pub(super) fn restart_brokers() -> Finding {
     ))
 }
 
-/// Returns the step that gives the new log to the other nodes.
-fn distribute(node: &LocalNode) -> Finding {
-    let home = node.home().map_or_default(|home| home.path.display().to_string());
+fn copy_to_other_nodes(node: &LocalNode) -> Finding {
+    let home = node.metadata_home().map_or_default(|home| home.path.display().to_string());
     let text = format!(
         "Every other node needs the new log before it starts. After the apply, and before you start this node, copy \
          {METADATA_LOG_DIR} and meta.properties from {home} into a folder DIR on each of them, outside its log dirs."
@@ -190,12 +187,12 @@ fn distribute(node: &LocalNode) -> Finding {
         .next(format!("On each of them, run: {}", CommandLine::metadata_repair().from(Placeholder::Dir)))
 }
 
-/// Returns the steps for the other nodes after a rebuild.
-pub(super) fn other_nodes(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
+/// Returns the manual steps for the other nodes after a rebuild. A dynamic quorum stores its voters in the log.
+pub(super) fn steps_for_other_nodes(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     let has_voters = node.diagnosis.role == QuorumRole::Voter || node.voters().len() > 1;
     if !inputs.others.is_empty() || has_voters {
-        findings.push(distribute(node));
+        findings.push(copy_to_other_nodes(node));
     }
     if is_dynamic && (has_voters || inputs.others.iter().any(|other| other.has_role("controller"))) {
         findings.push(warning(FindingCode::ManualStep, "This node becomes the only voter.").next(ADD_CONTROLLERS));
@@ -203,10 +200,9 @@ pub(super) fn other_nodes(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic
     findings
 }
 
-/// Returns the steps that complete a quorum of one voter.
-pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
-    let own = format!("{}@", node.id());
-    let configured = node.list("controller.quorum.voters").find_map(|voter| voter.strip_prefix(&own));
+pub(super) fn steps_for_single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
+    let prefix = format!("{}@", node.id());
+    let configured = node.list_property("controller.quorum.voters").find_map(|voter| voter.strip_prefix(&prefix));
     let listener = || configured_endpoints(node).first().map(|(_, host, port)| format!("{host}:{port}"));
     let address = configured.map(str::to_owned).or_else(listener).unwrap_or_else(|| "HOST:PORT".to_owned());
     let configure = if is_dynamic {
@@ -216,11 +212,11 @@ pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynami
         )
         .next(ADD_CONTROLLERS)
     } else {
-        warning(FindingCode::ManualStep, format!("On every node, set controller.quorum.voters={own}{address} in server.properties."))
+        warning(FindingCode::ManualStep, format!("On every node, set controller.quorum.voters={prefix}{address} in server.properties."))
             .next("On the other former voters, also set process.roles=broker and remove the controller listener from listeners. Leave other controller-only nodes off.")
     };
     let mut findings = vec![configure];
-    if !is_dynamic && node.list("config.providers").any(|provider| provider.starts_with("strimzi")) {
+    if !is_dynamic && node.list_property("config.providers").any(|provider| provider.starts_with("strimzi")) {
         let text = "Strimzi generates controller.quorum.voters from the node pools, and overwrites any edit.";
         let next = format!(
             "Keep the voters instead, and give each of them the new log with {}.",
@@ -228,7 +224,7 @@ pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynami
         );
         findings.push(warning(FindingCode::ManualStep, text).next(next));
     }
-    findings.extend((!inputs.others.is_empty()).then(|| distribute(node)));
+    findings.extend((!inputs.others.is_empty()).then(|| copy_to_other_nodes(node)));
     findings.push(
         warning(
             FindingCode::ManualStep,

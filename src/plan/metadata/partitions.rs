@@ -1,6 +1,6 @@
 //! Matches the partition dirs with the metadata.
 //!
-//! A *rebuild* writes a new KRaft metadata log after records were lost. For that, `topics` merges the dirs of all hosts
+//! A *rebuild* writes a new KRaft metadata log after records were lost. For that, `merge_topics` joins all hosts' dirs
 //! with the readable records, and chooses each partition's leader. `KnownPartitions` compares this host's dirs with the
 //! metadata that the node will run on. A *stray* is a dir that Kafka has renamed to `-stray`.
 
@@ -32,37 +32,38 @@ pub(super) struct MergedTopic<'a> {
     pub(super) recorded: Option<&'a TopicImage>,
     /// The replicas of each partition, at most one for each node.
     pub(super) holders: BTreeMap<i32, Vec<Holder<'a>>>,
-    /// The highest partition that only a checkpoint still names, or -1.
+    /// The highest partition that has no directory and no record, but is in an offset checkpoint; -1 if there is none.
     pub(super) last_checkpointed: i32,
 }
 
-impl MergedTopic<'_> {
+impl<'a> MergedTopic<'a> {
+    fn new(id: Uuid, recorded: Option<&'a TopicImage>) -> Self {
+        Self { id, recorded, holders: BTreeMap::new(), last_checkpointed: -1 }
+    }
+
     pub(super) fn recorded_partition(&self, number: i32) -> Option<&PartitionImage> {
         self.recorded?.partitions.get(number)
     }
 
     /// Returns the replicas of a recorded partition that are on other nodes than the records say.
-    pub(super) fn newcomers(&self, number: i32) -> impl Iterator<Item = &Holder<'_>> {
+    pub(super) fn unassigned_holders(&self, number: i32) -> impl Iterator<Item = &Holder<'_>> {
         let recorded = self.recorded_partition(number);
         let holders = self.holders.get(&number).into_iter().flatten();
         holders.filter(move |(node, _)| recorded.is_some_and(|partition| !partition.replicas.contains(node)))
     }
 
-    /// Returns the highest partition number that is known.
     pub(super) fn last_partition(&self) -> i32 {
         let recorded = self.recorded.and_then(|topic| topic.partitions.numbered().last()).map(|(number, _)| *number);
         recorded.max(self.holders.keys().next_back().copied()).unwrap_or(0)
     }
 
-    /// Returns the record of partition `number`. `reported` are the brokers whose directories are known.
-    ///
-    /// Only the leader is in sync, because nothing shows that the others are. Kafka adds them once they have caught up.
-    pub(super) fn partition(&self, number: i32, reported: &BTreeSet<i32>) -> PartitionRecord {
+    /// Returns the recorded replicas of a partition, corrected by the `holders` of its directories. Only the brokers in
+    /// `reported`, whose directories are known, can be seen to have lost the partition.
+    fn assigned_brokers(&self, number: i32, holders: &[Holder<'_>], reported: &BTreeSet<i32>) -> BrokerIds {
         let recorded = self.recorded_partition(number);
-        let holders = self.holders.get(&number).map_or(&[][..], Vec::as_slice);
         let mut replicas: BrokerIds = recorded.map_or_default(|partition| partition.replicas.clone());
         // Each replica found on an unassigned node was reassigned there, so drop one node that has no directory.
-        let mut moves = self.newcomers(number).count();
+        let mut moves = self.unassigned_holders(number).count();
         replicas.retain(|node| {
             let has_left = moves > 0 && reported.contains(node) && !holders.iter().any(|(id, _)| id == node);
             moves -= usize::from(has_left);
@@ -80,11 +81,22 @@ impl MergedTopic<'_> {
             let turn = (usize::try_from(number).unwrap_or(0) + usize::from(self.id.0[15])) % replicas.len();
             replicas.rotate_left(turn);
         }
+        replicas
+    }
+
+    /// Returns the record of partition `number`. `reported` are the brokers whose directories are known.
+    ///
+    /// Only the leader is in sync, because nothing shows that the others are. Kafka adds them once they have caught up.
+    pub(super) fn partition_record(&self, number: i32, reported: &BTreeSet<i32>) -> PartitionRecord {
+        let recorded = self.recorded_partition(number);
+        let holders = self.holders.get(&number).map_or(&[][..], Vec::as_slice);
+        let replicas = self.assigned_brokers(number, holders, reported);
         let holder = |node: &i32| holders.iter().find(|(id, _)| id == node).map(|(_, replica)| *replica);
         // The recorded ISR is outdated once a new node has records of a later epoch.
         let is_current = |partition: &&PartitionImage| {
-            self.newcomers(number).all(|(_, replica)| replica.end.last_epoch <= partition.leader_epoch.0)
+            self.unassigned_holders(number).all(|(_, replica)| replica.end.last_epoch <= partition.leader_epoch.0)
         };
+        // The candidates are the ISR, or the eligible leader replicas if that is empty.
         let in_sync = recorded.filter(is_current).map_or(&[][..], PartitionImage::leader_candidates);
         // A replica that was out of sync does not lead while one that was in sync may come back.
         let has_holder_in_sync = in_sync.iter().any(|node| holder(node).is_some());
@@ -122,13 +134,9 @@ pub(super) enum Authority {
     Records,
 }
 
-/// Merges the recorded topics with the partition dirs of all `nodes`. A stray counts only if the records assign it to
-/// its node, or a lost record may have. Refuses if the dirs give a topic two ids.
-pub(super) fn topics<'a>(
-    records: &'a ReadableRecords,
-    nodes: &[&'a NodeFacts],
-    authority: Authority,
-) -> Result<BTreeMap<&'a str, MergedTopic<'a>>, MetadataRefusal> {
+/// Returns the dirs of `nodes` that a rebuild uses. Those of deleted topics are left out. A stray counts only if the
+/// records assign it to its node, or a lost record may have.
+fn usable_dirs<'a>(records: &ReadableRecords, nodes: &[&'a NodeFacts], authority: Authority) -> Vec<Holder<'a>> {
     let image = &records.image;
     let recorded_partition = |replica: &ReplicaFacts| {
         let topic = image.topic(image.topic_name(replica.topic_id)?)?;
@@ -147,42 +155,41 @@ pub(super) fn topics<'a>(
                 replica.end.highest_epoch > partition.leader_epoch.0 || !assigned.contains(&key(replica))
             })
     };
-    let is_wanted = |holder: &Holder<'_>| {
+    let counts = |holder: &Holder<'_>| {
         !records.deleted_topics.contains(&holder.1.topic_id) && (is_assigned(holder) || may_have_moved(holder.1))
     };
-    let all: Vec<Holder<'a>> = all.filter(is_wanted).collect();
+    all.filter(counts).collect()
+}
+
+/// Merges the recorded topics with the partition dirs of all `nodes`. Refuses if the dirs give a topic two ids.
+pub(super) fn merge_topics<'a>(
+    records: &'a ReadableRecords,
+    nodes: &[&'a NodeFacts],
+    authority: Authority,
+) -> Result<BTreeMap<&'a str, MergedTopic<'a>>, MetadataRefusal> {
+    let all = usable_dirs(records, nodes, authority);
     let names = topic_names(records, &all)?;
-    let mut first: BTreeMap<&str, Holder<'a>> = BTreeMap::new();
+    let mut first_dir_of_topic: BTreeMap<&str, Holder<'a>> = BTreeMap::new();
     let mut dirs: BTreeMap<(&'a str, i32, i32), Vec<&'a ReplicaFacts>> = BTreeMap::new();
     for &(node, replica) in &all {
         let Some(&name) = names.get(&replica.topic_id) else {
+            let dir = replica.name();
             return Err(RefusalKind::Incomplete
-                .because(format!(
-                    "Kafka shortened the topic name in the stray dir of {} on node {node}",
-                    replica.name()
-                ))
+                .because(format!("Kafka shortened the topic name in the stray dir of {dir} on node {node}"))
                 .hint("Rename that directory to TOPIC-PARTITION with the topic's full name."));
         };
-        let other = *first.entry(name).or_insert((node, replica));
+        let other = *first_dir_of_topic.entry(name).or_insert((node, replica));
         if other.1.topic_id != replica.topic_id {
             return Err(two_ids(name, other, (node, replica)));
         }
         dirs.entry((name, replica.partition, node)).or_default().push(replica);
     }
-    let recorded = |topic: &'a TopicImage| MergedTopic {
-        id: topic.topic_id,
-        recorded: Some(topic),
-        holders: BTreeMap::new(),
-        last_checkpointed: -1,
-    };
     let mut topics: BTreeMap<&str, MergedTopic<'a>> =
-        image.topics().map(|(name, topic)| (name, recorded(topic))).collect();
+        records.image.topics().map(|(name, topic)| (name, MergedTopic::new(topic.topic_id, Some(topic)))).collect();
     for ((name, number, node), dirs) in dirs {
-        let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else {
-            continue;
-        };
-        let unrecorded =
-            || MergedTopic { id: replica.topic_id, recorded: None, holders: BTreeMap::new(), last_checkpointed: -1 };
+        // A node can have both a live and a stray dir. The stray is chosen only if the live one never had a record.
+        let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else { continue };
+        let unrecorded = || MergedTopic::new(replica.topic_id, None);
         let topic = topics.entry(name).or_insert_with(unrecorded);
         if topic.id != replica.topic_id {
             if authority == Authority::Records {
@@ -197,6 +204,7 @@ pub(super) fn topics<'a>(
                         "If the topic was created again, move the directories with the old id out of the log dirs.",
                     ));
             }
+            // Records are lost, so the dirs win: the topic counts as created again with their id.
             *topic = unrecorded();
         }
         topic.holders.entry(number).or_default().push((node, replica));
@@ -204,7 +212,7 @@ pub(super) fn topics<'a>(
     Ok(topics)
 }
 
-/// Returns the name of each topic id. It has none if only shortened names are known.
+/// Returns the name of each topic id. Kafka shortens a long topic name in a stray dir, so such a dir gives no name.
 fn topic_names<'a>(
     records: &'a ReadableRecords,
     all: &[Holder<'a>],
@@ -232,22 +240,21 @@ pub(crate) struct KnownPartitions {
 
 /// What becomes of the `-stray` dirs.
 #[derive(Debug, Default)]
-pub(super) struct Strays {
-    /// The renames with their log dirs, in order.
+pub(super) struct StrayRenames {
     pub(super) renames: Vec<(PathBuf, DirRepair)>,
     pub(super) findings: Vec<Finding>,
 }
 
 impl KnownPartitions {
     pub(crate) fn of(image: &MetadataImage, deleted: BTreeSet<Uuid>) -> Self {
-        let mut this = Self { deleted, ..Self::default() };
+        let mut known = Self { deleted, ..Self::default() };
         for (name, topic) in image.topics() {
-            this.topics.insert(topic.topic_id, name.to_owned());
+            known.topics.insert(topic.topic_id, name.to_owned());
             for (number, partition) in topic.partitions.numbered() {
-                this.replicas.insert((topic.topic_id, *number), partition.replicas.to_vec());
+                known.replicas.insert((topic.topic_id, *number), partition.replicas.to_vec());
             }
         }
-        this
+        known
     }
 
     pub(super) fn of_records(records: &ReadableRecords) -> Self {
@@ -260,32 +267,32 @@ impl KnownPartitions {
     }
 
     /// Returns the names of the node's partitions that this metadata lacks, without the strays.
-    pub(super) fn lacking<'a>(&self, node: &'a LocalNode) -> Vec<&'a str> {
+    pub(super) fn unknown_local_dirs<'a>(&self, node: &'a LocalNode) -> Vec<&'a str> {
         let lacking = node.replicas.iter().filter(|replica| !replica.facts.is_stray && self.lacks(&replica.facts));
         lacking.map(|replica| replica.dir_name.as_str()).collect()
     }
 
     /// Returns the names of the partitions of other nodes that this metadata lacks, without the strays.
-    pub(super) fn lacking_on(&self, nodes: &[NodeFacts]) -> BTreeSet<String> {
+    pub(super) fn unknown_partitions_of(&self, nodes: &[NodeFacts]) -> BTreeSet<String> {
         let replicas = nodes.iter().flat_map(|node| &node.replicas);
         let lacking = replicas.filter(|replica| !replica.is_stray && self.lacks(replica));
         lacking.map(ReplicaFacts::name).collect()
     }
 
     /// Plans to rename back each stray that is assigned to the node.
-    pub(super) fn restore_strays(&self, node: &LocalNode) -> Result<Strays, MetadataRefusal> {
-        self.restore_among(node, node.replicas.iter())
+    pub(super) fn restore_strays(&self, node: &LocalNode) -> Result<StrayRenames, MetadataRefusal> {
+        self.restore_strays_among(node, node.replicas.iter())
     }
 
-    /// Like `restore_strays`, for some of the node's dirs. An empty dir that took a stray's name is renamed to
-    /// `-delete`.
-    pub(super) fn restore_among<'a>(
+    /// Works like `restore_strays` on some of the node's dirs. A stray is not restored over a live dir with records. An
+    /// empty live dir is renamed to `-delete`, to make way for it.
+    pub(super) fn restore_strays_among<'a>(
         &self,
         node: &LocalNode,
         replicas: impl Iterator<Item = &'a LocalReplica>,
-    ) -> Result<Strays, MetadataRefusal> {
+    ) -> Result<StrayRenames, MetadataRefusal> {
         let mut by_partition: BTreeMap<(&str, i32), Vec<&LocalReplica>> = BTreeMap::new();
-        let mut left: BTreeSet<&str> = BTreeSet::new();
+        let mut staying_stray: BTreeSet<&str> = BTreeSet::new();
         for replica in replicas {
             let facts = &replica.facts;
             let assigned = self.replicas.get(&(facts.topic_id, facts.partition));
@@ -293,17 +300,15 @@ impl KnownPartitions {
                 _ if !facts.is_stray => &facts.topic,
                 Some(topic) if assigned.is_some_and(|ids| ids.contains(&node.id())) => topic,
                 _ => {
-                    left.insert(&replica.dir_name);
+                    staying_stray.insert(&replica.dir_name);
                     continue;
                 }
             };
             by_partition.entry((topic.as_str(), facts.partition)).or_default().push(replica);
         }
-        let mut strays = Strays::default();
+        let mut strays = StrayRenames::default();
         for ((topic, number), dirs) in by_partition {
-            let Some(stray) = dirs.iter().find(|dir| dir.facts.is_stray) else {
-                continue;
-            };
+            let Some(stray) = dirs.iter().find(|dir| dir.facts.is_stray) else { continue };
             if let Some(other) = dirs.iter().find(|dir| dir.facts.topic_id != stray.facts.topic_id) {
                 return Err(two_ids(topic, (node.id(), &stray.facts), (node.id(), &other.facts)));
             }
@@ -311,7 +316,7 @@ impl KnownPartitions {
             let others = dirs.iter().filter(|dir| chosen.is_none_or(|chosen| !std::ptr::eq(chosen, **dir)));
             let (unused, live): (Vec<&LocalReplica>, Vec<&LocalReplica>) =
                 others.copied().partition(|dir| dir.facts.is_stray);
-            left.extend(unused.iter().map(|dir| dir.dir_name.as_str()));
+            staying_stray.extend(unused.iter().map(|dir| dir.dir_name.as_str()));
             let Some(chosen) = chosen else { continue };
             let partition = TopicPartition::new(topic, number);
             for empty in live {
@@ -320,10 +325,10 @@ impl KnownPartitions {
             }
             strays.rename(chosen, partition.to_string(), "the repaired metadata assigns this partition to the node");
         }
-        if !left.is_empty() {
+        if !staying_stray.is_empty() {
             let text = format!(
                 "These directories stay stray, because the metadata does not assign them to this node or a newer replica exists: {}.",
-                listed(left)
+                listed(staying_stray)
             );
             strays.findings.push(Finding::new(FindingCode::StrayPartition, Severity::Warning, text));
         }
@@ -331,7 +336,7 @@ impl KnownPartitions {
     }
 }
 
-impl Strays {
+impl StrayRenames {
     fn rename(&mut self, replica: &LocalReplica, to: String, reason: &str) {
         let repair = DirRepair::RenameDir { name: replica.dir_name.clone(), to, reason: reason.to_owned() };
         self.renames.push((replica.log_dir.clone(), repair));
@@ -339,8 +344,8 @@ impl Strays {
 }
 
 /// Refuses two directories, each with its node's id, that give one topic two ids.
-fn two_ids(topic: &str, one: (i32, &ReplicaFacts), other: (i32, &ReplicaFacts)) -> MetadataRefusal {
-    let place = |(node, replica): (i32, &ReplicaFacts)| {
+fn two_ids(topic: &str, one: Holder<'_>, other: Holder<'_>) -> MetadataRefusal {
+    let place = |(node, replica): Holder<'_>| {
         let kind = if replica.is_stray { "the stray dir of " } else { "" };
         let empty = if replica.is_empty() { " (it has no record)" } else { "" };
         format!("{} in {kind}{} on node {node}{empty}", replica.topic_id, replica.name())

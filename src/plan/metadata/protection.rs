@@ -2,8 +2,8 @@
 //! and compacts nothing that it would have kept.
 //!
 //! A lost record may have set any override of an older topic, and any dynamic default of the brokers. Only an override
-//! that was written after the last loss is known. A topic's cleanup policy is never changed: its retention and its
-//! compaction are turned off instead.
+//! that was written after the last loss is known. A recorded cleanup policy is never changed: the topic's retention and
+//! compaction are turned off instead. A topic without a recorded policy may get `delete`.
 //!
 //! The cluster's own metadata records which topics a repair has protected, so that krescue can remind the operator:
 //!
@@ -30,16 +30,16 @@ use crate::metadata::{ConfigKey, ConfigLevels, LogConfig, MetadataImage};
 use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind};
 use crate::terms::{Uuid, shell};
 
-const POLICY: &str = ConfigKey::CLEANUP_POLICY.topic;
-const RETENTION_MS: &str = ConfigKey::RETENTION_MS.topic;
-const RETENTION_BYTES: &str = ConfigKey::RETENTION_BYTES.topic;
-const MIN_LAG: &str = ConfigKey::MIN_COMPACTION_LAG_MS.topic;
-const MAX_LAG: &str = ConfigKey::MAX_COMPACTION_LAG_MS.topic;
-const TIERED: &str = ConfigKey::REMOTE_STORAGE_ENABLE.topic;
+const POLICY: &str = ConfigKey::CLEANUP_POLICY.topic_key;
+const RETENTION_MS: &str = ConfigKey::RETENTION_MS.topic_key;
+const RETENTION_BYTES: &str = ConfigKey::RETENTION_BYTES.topic_key;
+const MIN_LAG: &str = ConfigKey::MIN_COMPACTION_LAG_MS.topic_key;
+const MAX_LAG: &str = ConfigKey::MAX_COMPACTION_LAG_MS.topic_key;
+const TIERED: &str = ConfigKey::REMOTE_STORAGE_ENABLE.topic_key;
 const CONFLUENT_TIERED: &str = "confluent.tier.enable";
 /// The settings that decide what the cleaner removes.
 const COMPACTION_KEYS: [&str; 4] =
-    [POLICY, MIN_LAG, ConfigKey::DELETE_RETENTION_MS.topic, ConfigKey::MIN_CLEANABLE_DIRTY_RATIO.topic];
+    [POLICY, MIN_LAG, ConfigKey::DELETE_RETENTION_MS.topic_key, ConfigKey::MIN_CLEANABLE_DIRTY_RATIO.topic_key];
 /// Kafka's own topics, each with the policy that Kafka gives it. It gives the last two an unlimited retention.
 const KAFKA_TOPICS: [(&str, &str); 4] = [
     ("__consumer_offsets", "compact"),
@@ -49,17 +49,14 @@ const KAFKA_TOPICS: [(&str, &str); 4] = [
 ];
 
 /// The key of the dynamic default that lists the protected topics.
-const MARKER: &str = "krescue.retention.off";
+const LIST_KEY: &str = "krescue.retention.off";
 /// Kafka limits a value to 32,767 bytes.
 const TOPICS_PER_KEY: usize = 1000;
 const UNLIMITED: &str = "-1";
 const FOREVER: &str = "9223372036854775807";
 /// The letter, the key and the protective value of each override.
-const OVERRIDES: [(char, &str, &str); 3] = [
-    ('m', ConfigKey::RETENTION_MS.topic, UNLIMITED),
-    ('b', ConfigKey::RETENTION_BYTES.topic, UNLIMITED),
-    ('c', ConfigKey::MIN_COMPACTION_LAG_MS.topic, FOREVER),
-];
+const OVERRIDES: [(char, &str, &str); 3] =
+    [('m', RETENTION_MS, UNLIMITED), ('b', RETENTION_BYTES, UNLIMITED), ('c', MIN_LAG, FOREVER)];
 
 /// Which of the recorded settings are still right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,11 +87,19 @@ fn is_true(value: &str) -> bool {
     value.trim().eq_ignore_ascii_case("true")
 }
 
+/// What the cleanup policy of a topic may make Kafka do.
+#[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+struct PossiblePolicy {
+    deletes: bool,
+    compacts: bool,
+}
+
 /// Protects the topics of one new snapshot, and collects what the plan says about them.
 pub(super) struct TopicProtector<'a> {
     records: &'a ReadableRecords,
     inputs: &'a MergeInputs<'a>,
-    known: KnownSettings,
+    known_settings: KnownSettings,
     /// The defaults that each broker will have, or `None` if those of one are unknown.
     defaults: Option<Vec<LogConfig>>,
     /// The topic key that turns tiering on, and the sign that the cluster uses it.
@@ -109,7 +114,11 @@ pub(super) struct TopicProtector<'a> {
 }
 
 impl<'a> TopicProtector<'a> {
-    pub(super) fn new(records: &'a ReadableRecords, inputs: &'a MergeInputs<'a>, known: KnownSettings) -> Self {
+    pub(super) fn new(
+        records: &'a ReadableRecords,
+        inputs: &'a MergeInputs<'a>,
+        known_settings: KnownSettings,
+    ) -> Self {
         let defaults = inputs.brokers().map(|broker| {
             let levels = ConfigLevels {
                 image: Some(&records.image),
@@ -117,19 +126,20 @@ impl<'a> TopicProtector<'a> {
                 server_properties: &broker.setup.as_ref()?.properties,
                 ..ConfigLevels::default()
             };
+            // No topic has the empty name, so this gives the broker's defaults.
             LogConfig::resolve("", &levels).ok()
         });
         Self {
             records,
             inputs,
-            known,
+            known_settings,
             defaults: defaults.collect(),
             tiering: tiering_sign(records, inputs),
             may_be_tiered: Vec::new(),
             protected: Vec::new(),
             changed: Vec::new(),
             unrecorded: BTreeSet::new(),
-            suspensions: Suspensions::of(&records.image),
+            suspensions: Suspensions::read_from(&records.image),
         }
     }
 
@@ -140,7 +150,7 @@ impl<'a> TopicProtector<'a> {
 
     /// Returns the overrides that the new snapshot gives a topic: the recorded ones and the operator's, with retention
     /// and compaction turned off wherever a lost record may have changed them.
-    pub(super) fn configs(&mut self, name: &'a str, topic: &MergedTopic<'_>) -> Configs<'a> {
+    pub(super) fn protect_topic(&mut self, name: &'a str, topic: &MergedTopic<'_>) -> Configs<'a> {
         let records = self.records;
         // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
         let is_replaced = topic.recorded.is_none() && records.image.topic(name).is_some();
@@ -149,7 +159,7 @@ impl<'a> TopicProtector<'a> {
         let given = self.inputs.topic_configs.get(name);
         configs.extend(given.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str())));
         let known = if topic.recorded.is_some() {
-            self.known
+            self.known_settings
         } else {
             self.unrecorded.insert(name);
             KnownSettings::Nothing
@@ -166,45 +176,27 @@ impl<'a> TopicProtector<'a> {
             return configs;
         }
         let is_given = |key: &str| given.is_some_and(|configs| configs.contains_key(key));
-        let is_recent = |key: &str| known == KnownSettings::AfterLastLoss && records.is_set_after_loss(name, key);
-        let has_all_overrides = known == KnownSettings::AfterLastLoss && records.complete_topics.contains(&topic.id);
+        let is_after_loss = |key: &str| known == KnownSettings::AfterLastLoss && records.is_set_after_loss(name, key);
+        // A topic that was created after the last lost record cannot have lost an override.
+        let has_all_overrides =
+            known == KnownSettings::AfterLastLoss && records.topics_with_known_settings.contains(&topic.id);
         let known_keys: BTreeSet<&str> =
-            configs.keys().copied().filter(|key| is_given(key) || is_recent(key)).collect();
+            configs.keys().copied().filter(|key| is_given(key) || is_after_loss(key)).collect();
 
         let mut changes = Changes::new();
-        let (deletes, compacts) = self.policy(&mut configs, has_all_overrides, &mut changes);
+        let policy = self.resolve_policy(&mut configs, has_all_overrides, &mut changes);
         if let Some((key, _)) = self.tiering {
             // Apache Kafka does not tier compacted topics, and Confluent can tier by a default of the brokers.
-            let is_ruled_out = key == TIERED && (has_all_overrides || compacts && known_keys.contains(POLICY));
-            if !is_ruled_out && !known_keys.contains(key) && !configs.get(key).is_some_and(|value| is_true(value)) {
+            let is_ruled_out = key == TIERED && (has_all_overrides || policy.compacts && known_keys.contains(POLICY));
+            let is_decided = known_keys.contains(key) || configs.get(key).is_some_and(|value| is_true(value));
+            if !is_ruled_out && !is_decided {
                 self.may_be_tiered.push(name);
             }
         }
-        let mut wanted = Vec::new();
-        for key in [RETENTION_MS, RETENTION_BYTES] {
-            // Under a lost policy of compact, Kafka would have ignored even a known limit.
-            if deletes && !(known_keys.contains(key) && known_keys.contains(POLICY)) {
-                wanted.push((key, UNLIMITED));
-            }
-        }
-        if compacts && !is_given(MIN_LAG) && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key)) {
-            wanted.push((MIN_LAG, FOREVER));
-            // Kafka rejects every later change to a topic whose minimum lag exceeds its maximum lag.
-            if configs.contains_key(MAX_LAG) || self.any_default(|config| config.max_compaction_lag_ms.value < i64::MAX)
-            {
-                wanted.push((MAX_LAG, FOREVER));
-            }
-        }
-        // Without uploads, Kafka accepts a local limit only if it equals the topic's limit.
-        if deletes && configs.get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic).is_some_and(|value| is_true(value)) {
-            wanted.extend(
-                [ConfigKey::LOCAL_RETENTION_MS, ConfigKey::LOCAL_RETENTION_BYTES].map(|key| (key.topic, key.default)),
-            );
-        }
-        wanted.retain(|(key, _)| !is_given(key));
-        let is_protected = !wanted.is_empty();
+        let overrides = self.protective_overrides(&configs, policy, &known_keys, is_given);
+        let is_protected = !overrides.is_empty();
         self.protected.extend(is_protected.then_some(name));
-        for (key, value) in wanted {
+        for (key, value) in overrides {
             let before = configs.insert(key, value);
             if before != Some(value) {
                 changes.push((key, before));
@@ -219,22 +211,64 @@ impl<'a> TopicProtector<'a> {
         configs
     }
 
+    /// Returns the overrides that turn off each limit which a lost record may have changed. The keys in `known_keys`
+    /// have a reliable value, and those that the operator gave (`is_given`) are never overridden.
+    fn protective_overrides(
+        &self,
+        configs: &Configs<'a>,
+        policy: PossiblePolicy,
+        known_keys: &BTreeSet<&str>,
+        is_given: impl Fn(&str) -> bool,
+    ) -> Vec<(&'static str, &'static str)> {
+        let mut overrides = Vec::new();
+        for key in [RETENTION_MS, RETENTION_BYTES] {
+            // A known limit is safe only under a known policy: if the lost policy was `compact`, Kafka ignored it.
+            if policy.deletes && !(known_keys.contains(key) && known_keys.contains(POLICY)) {
+                overrides.push((key, UNLIMITED));
+            }
+        }
+        if policy.compacts && !is_given(MIN_LAG) && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key)) {
+            overrides.push((MIN_LAG, FOREVER));
+            // Kafka rejects every later change to a topic whose minimum lag exceeds its maximum lag.
+            if configs.contains_key(MAX_LAG) || self.any_default(|config| config.max_compaction_lag_ms.value < i64::MAX)
+            {
+                overrides.push((MAX_LAG, FOREVER));
+            }
+        }
+        // If uploads to tiered storage are off, Kafka accepts a local retention limit only if it equals the topic's
+        // limit. The local limits are therefore reset to their defaults, which follow the topic's.
+        if policy.deletes
+            && configs.get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic_key).is_some_and(|value| is_true(value))
+        {
+            let local_limits = [ConfigKey::LOCAL_RETENTION_MS, ConfigKey::LOCAL_RETENTION_BYTES];
+            overrides.extend(local_limits.map(|key| (key.topic_key, key.default)));
+        }
+        overrides.retain(|(key, _)| !is_given(key));
+        overrides
+    }
+
     /// Returns whether a topic may delete and whether it may compact. A topic that may have lost its policy, on brokers
     /// that do not compact by default, gets `delete`: with retention off, that keeps every record.
-    fn policy(&self, configs: &mut Configs<'a>, has_all_overrides: bool, changes: &mut Changes<'a>) -> (bool, bool) {
+    fn resolve_policy(
+        &self,
+        configs: &mut Configs<'a>,
+        has_all_overrides: bool,
+        changes: &mut Changes<'a>,
+    ) -> PossiblePolicy {
         if let Some(policy) = configs.get(POLICY) {
             let has = |word: &str| policy.split(',').any(|part| part.trim().eq_ignore_ascii_case(word));
-            return (has("delete"), has("compact"));
+            return PossiblePolicy { deletes: has("delete"), compacts: has("compact") };
         }
         let has_defaults = self.defaults.is_some();
         if has_defaults && self.any_default(|config| config.cleanup_policy.value.compacts()) {
-            return (self.any_default(|config| config.cleanup_policy.value.deletes()), true);
+            let deletes = self.any_default(|config| config.cleanup_policy.value.deletes());
+            return PossiblePolicy { deletes, compacts: true };
         }
         if !(has_defaults && has_all_overrides) {
             configs.insert(POLICY, "delete");
             changes.push((POLICY, None));
         }
-        (true, false)
+        PossiblePolicy { deletes: true, compacts: false }
     }
 
     /// Returns whether the protective value of `key` stops something that Kafka would do with the override `before`.
@@ -252,9 +286,7 @@ impl<'a> TopicProtector<'a> {
         if self.may_be_tiered.is_empty() {
             return Ok(());
         }
-        let Some((key, sign)) = &self.tiering else {
-            return Ok(());
-        };
+        let Some((key, sign)) = &self.tiering else { return Ok(()) };
         let mut refusal = RefusalKind::Incomplete
             .because(format!(
                 "the cluster uses tiered storage ({sign}), and {key} is unknown for these topics: {}",
@@ -264,7 +296,7 @@ impl<'a> TopicProtector<'a> {
             .hint(format!(
                 "For each topic, write the line \"TOPIC {key}=true\" or \"TOPIC {key}=false\" into a file, and add --topic-config FILE. If in doubt, write true."
             ));
-        if self.known == KnownSettings::Nothing && self.records.is_whole() {
+        if self.known_settings == KnownSettings::Nothing && self.records.is_gapless_metadata() {
             refusal = refusal.hint(
                 "If no setting changed after the records end, --trust-settings settles the topics that they have.",
             );
@@ -308,7 +340,7 @@ impl<'a> TopicProtector<'a> {
             };
             findings.push(Finding::new(code, Severity::Routine, text).next(next));
         }
-        if self.known == KnownSettings::All {
+        if self.known_settings == KnownSettings::All {
             let text = "The recorded topics keep their recorded settings. If a retention was raised after the records end, \
                         Kafka deletes by the old value.";
             findings.push(
@@ -335,7 +367,7 @@ fn restore_command(topic: &str, changes: &Changes<'_>) -> String {
 
 /// Returns the topic key that turns tiering on, and a sign that the cluster uses it.
 fn tiering_sign(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Option<(&'static str, String)> {
-    let of_node = inputs.nodes().find_map(|node| {
+    let sign_on_node = inputs.nodes().find_map(|node| {
         let id = node.node_id;
         let is_on = |key: &str| node.property(key).is_some_and(|value| !value.eq_ignore_ascii_case("false"));
         let holds = |topic: &str| node.replicas.iter().any(|replica| replica.topic == topic);
@@ -350,7 +382,7 @@ fn tiering_sign(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Option<(
         let (key, _, sign) = signs.into_iter().find(|(_, is_seen, _)| *is_seen)?;
         Some((key, format!("node {id} {sign}")))
     });
-    of_node.or_else(|| {
+    sign_on_node.or_else(|| {
         let image = &records.image;
         let mut topics = image.topics().map(|(name, _)| name);
         let name = topics.find(|name| image.topic_config(name, TIERED).is_some_and(is_true))?;
@@ -364,9 +396,9 @@ pub(super) struct Suspensions(BTreeMap<Uuid, BTreeSet<&'static str>>);
 
 impl Suspensions {
     /// Returns the overrides of earlier repairs that are still in effect.
-    pub(super) fn of(image: &MetadataImage) -> Self {
+    pub(super) fn read_from(image: &MetadataImage) -> Self {
         let mut this = Self::default();
-        let lists = image.broker_configs(None).filter(|(key, _)| is_marker(key));
+        let lists = image.broker_configs(None).filter(|(key, _)| is_protection_list_key(key));
         for entry in lists.flat_map(|(_, list)| list.split(',')) {
             let (id, letters) = entry.split_once(':').unwrap_or_default();
             let Some((id, name)) = Uuid::parse(id).and_then(|id| Some((id, image.topic_name(id)?))) else {
@@ -385,27 +417,24 @@ impl Suspensions {
         self.0.entry(topic).or_default().insert(key);
     }
 
-    /// Returns the records that store the list.
-    pub(super) fn values(&self) -> Vec<Vec<u8>> {
+    pub(super) fn encoded_records(&self) -> Vec<Vec<u8>> {
         let entries = self.0.iter().map(|(id, keys)| {
             let set = OVERRIDES.iter().filter(|(_, key, _)| keys.contains(key));
             format!("{id}:{}", set.map(|(letter, ..)| letter).collect::<String>())
         });
         let entries: Vec<String> = entries.collect();
+        let key = |number: i32| if number == 1 { LIST_KEY.to_owned() } else { format!("{LIST_KEY}.{number}") };
         let chunks = entries.chunks(TOPICS_PER_KEY).zip(1..);
-        let values = chunks.map(|(chunk, number)| match number {
-            1 => encode::broker_default(MARKER, &chunk.join(",")),
-            _ => encode::broker_default(&format!("{MARKER}.{number}"), &chunk.join(",")),
-        });
-        values.collect()
+        chunks.map(|(chunk, number)| encode::broker_default(&key(number), &chunk.join(","))).collect()
     }
 }
 
-pub(super) fn is_marker(key: &str) -> bool {
-    key.starts_with(MARKER)
+pub(super) fn is_protection_list_key(key: &str) -> bool {
+    key.starts_with(LIST_KEY)
 }
 
-/// Returns whether the metadata log `dir` may come from a repair. Without that, it need not be read for a reminder.
+/// Returns whether the metadata log `dir` may come from a repair, which raises the snapshot's epoch by `EPOCH_MARGIN`.
+/// Otherwise the log need not be read for a reminder.
 pub(crate) fn may_be_repaired(dir: &PartitionFacts) -> bool {
     dir.entries.iter().any(|entry| {
         matches!(PartitionFile::parse(&entry.name), PartitionFile::MetadataSnapshot { epoch, .. } if epoch.0 >= EPOCH_MARGIN)
@@ -414,12 +443,14 @@ pub(crate) fn may_be_repaired(dir: &PartitionFacts) -> bool {
 
 /// Returns the reminder that topics still have the overrides of a repair.
 pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
-    let Suspensions(topics) = Suspensions::of(image);
+    let Suspensions(topics) = Suspensions::read_from(image);
     let names: BTreeSet<&str> = topics.keys().filter_map(|id| image.topic_name(*id)).collect();
-    names.first()?;
+    if names.is_empty() {
+        return None;
+    }
     let keys: BTreeSet<&str> = topics.values().flatten().copied().collect();
-    let markers = image.broker_configs(None).map(|(key, _)| key);
-    let markers: Vec<&str> = markers.filter(|key| is_marker(key)).collect();
+    let list_keys = image.broker_configs(None).map(|(key, _)| key);
+    let list_keys: Vec<&str> = list_keys.filter(|key| is_protection_list_key(key)).collect();
     let text = format!(
         "Retention or compaction has been off for {} since a repair of the metadata log: {}. The disks fill until it is on again.",
         counted(names.len(), "topic"),
@@ -431,7 +462,7 @@ pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
          compacted, set that first. Then set these overrides with kafka-configs.sh: {}. To keep them for good, delete \
          the brokers' dynamic default {} instead.",
         listed(keys),
-        markers.join(",")
+        list_keys.join(",")
     );
     Some(Problem::warning(FindingCode::RetentionSuspended, text).kind(ProblemKind::Other("retention_off")).next(next))
 }

@@ -13,27 +13,26 @@
 //!
 //! # ACLs
 //!
-//! A cluster that may have lost ACLs is kept closed. Each node authorizes its clients by its own settings.
-//!
-//! `allow.everyone.if.no.acl.found` applies only to a resource that has no ACL at all. An ACL that denies one unused
-//! principal therefore ends it, grants nothing, and lets every ACL that the operator adds take effect at once.
+//! If ACLs may be lost, `allow.everyone.if.no.acl.found` could open their resources to everyone. That setting applies
+//! only to a resource with no ACL at all, so the rebuild *closes* a resource with an ACL that denies one unused
+//! principal. This grants nothing, and every ACL that the operator adds takes effect at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::node::{LocalNode, NodeFacts, recorded_brokers};
 use super::notes;
-use super::partitions::{Authority, EPOCH_MARGIN, KnownPartitions, MergedTopic, topics};
-use super::protection::{KnownSettings, TopicProtector, is_kafka_topic, is_marker, is_tiered};
+use super::partitions::{Authority, EPOCH_MARGIN, KnownPartitions, MergedTopic, merge_topics};
+use super::protection::{KnownSettings, TopicProtector, is_kafka_topic, is_protection_list_key, is_tiered};
 use super::refusal::{MetadataRefusal, RefusalKind, listed, nodes_text};
 use super::rewrite::MergeInputs;
 use crate::format::metadata_record::encode::{self, AclResource, AclRule};
-use crate::format::metadata_record::{PartitionRecord, Transition};
+use crate::format::metadata_record::{PartitionRecord, PartitionTransition};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::metadata::inspection::{AccessKind, ReadableRecords, feature_values};
+use crate::metadata::inspection::{AccessKind, ReadableRecords, encode_feature_levels};
 use crate::metadata::release_support::{
-    KRAFT_VERSION, METADATA_VERSION, default_features, release_of_level, supported_levels,
+    KRAFT_VERSION, METADATA_VERSION, default_features, newest_release_within_level, supported_levels,
 };
-use crate::metadata::{Bootstrap, features};
+use crate::metadata::{BootstrapFile, feature_levels};
 use crate::plan::preflight::{PartitionHistory, QuorumRole};
 use crate::terms::{CommandLine, KafkaVersion, ProducerId, TopicPartition};
 
@@ -70,20 +69,20 @@ const ALL_OPTIONS: &str =
 
 /// The result of a rebuild: the encoded records of the snapshot, the replicas that they assign, and the messages.
 #[derive(Default)]
-pub(super) struct Rebuilt {
+pub(super) struct RebuiltSnapshot {
     pub(super) values: Vec<Vec<u8>>,
     pub(super) assignment: KnownPartitions,
     pub(super) findings: Vec<Finding>,
 }
 
-/// The inputs of a rebuild. `authority` says whether the dirs or the records win where they differ, and `known` which
-/// recorded topic settings can be trusted.
+/// The inputs of a rebuild. `authority` is `Records` if the records are complete up to their end, and `Dirs` if some
+/// are lost, so that the partition dirs win. `known_settings` says which recorded topic settings can be trusted.
 pub(super) struct Rebuild<'a> {
     pub(super) node: &'a LocalNode,
     pub(super) inputs: &'a MergeInputs<'a>,
     pub(super) records: &'a ReadableRecords,
     pub(super) authority: Authority,
-    pub(super) known: KnownSettings,
+    pub(super) known_settings: KnownSettings,
     /// The nodes that the operator has declared lost by choosing the command.
     pub(super) lost_nodes: BTreeSet<i32>,
 }
@@ -91,17 +90,17 @@ pub(super) struct Rebuild<'a> {
 impl Rebuild<'_> {
     /// Writes the feature levels, each topic with its partitions and protective settings, the ACLs and the next
     /// producer id. Refuses if nodes or partitions are missing without consent, or if a topic may be tiered.
-    pub(super) fn run(&self) -> Result<Rebuilt, MetadataRefusal> {
+    pub(super) fn run(&self) -> Result<RebuiltSnapshot, MetadataRefusal> {
         let records = self.records;
         let inputs = self.inputs;
         let nodes: Vec<&NodeFacts> = inputs.nodes().collect();
-        let mut topics = topics(records, &nodes, self.authority)?;
+        let mut topics = merge_topics(records, &nodes, self.authority)?;
         let brokers: BTreeSet<i32> = inputs.brokers().map(|broker| broker.node_id).collect();
         let mut findings = notes::created_twice(records, inputs);
         if inputs.backup_time().is_some() {
-            findings.extend(reconcile(&mut topics, records, inputs, &brokers));
+            findings.extend(apply_changes_since_backup(&mut topics, records, inputs, &brokers));
         }
-        let vanished = self.vanished(&topics);
+        let vanished = self.checkpoint_only_partitions(&topics);
         for partition in &vanished {
             if let Some(topic) = topics.get_mut(partition.topic.as_str()) {
                 topic.last_checkpointed = topic.last_checkpointed.max(partition.partition);
@@ -111,70 +110,78 @@ impl Rebuild<'_> {
         lost_topics.retain(|name| !topics.contains_key(name));
         findings.extend(self.check_missing(&topics, &brokers)?);
         findings.extend(notes::lost_topics(&lost_topics));
-        let (features, about_levels) = choose_levels(self.node, inputs, records)?;
-        findings.extend(about_levels);
+        let (features, level_findings) = choose_levels(self.node, inputs, records)?;
+        findings.extend(level_findings);
         let level = |name: &str| features.get(name).copied().unwrap_or(0);
-        let mut values = feature_values(features.iter().map(|(name, level)| (name.as_str(), *level)));
+        let mut values = encode_feature_levels(features.iter().map(|(name, level)| (name.as_str(), *level)));
         let mut assignment = KnownPartitions { deleted: records.deleted_topics.clone(), ..KnownPartitions::default() };
-        let mut protection = TopicProtector::new(records, inputs, self.known);
+        let mut protection = TopicProtector::new(records, inputs, self.known_settings);
         let mut offline = Vec::new();
         let mut emptied = Vec::new();
         for (name, topic) in &topics {
             values.push(encode::topic(name, topic.id));
             assignment.topics.insert(topic.id, (*name).to_owned());
             for number in 0..self.partition_count(name, topic) {
-                let mut record = topic.partition(number, &brokers);
-                self.pass_own_epochs(name, &mut record);
+                let mut record = topic.partition_record(number, &brokers);
+                self.raise_above_own_epochs(name, &mut record);
                 if !brokers.contains(&record.leader) {
                     offline.push(format!("{name}-{number}"));
                 } else if !topic.holders.contains_key(&number) {
                     emptied.push(format!("{name}-{number}"));
                 }
-                // A follower that reads this record before its leader registers does not fetch until the next election,
-                // and Kafka 3 holds none. With eligible leader replicas, Kafka holds one, but never for a leaderless
-                // partition.
+                // A follower that reads this record before its leader registers does not fetch until the next election.
+                // Leaving the partition without a leader forces that election. With eligible leader replicas (ELR), the
+                // leader stays: Kafka then holds an election anyway, but never for a leaderless partition.
                 if record.replicas.len() > 1 && level(ELR_VERSION) == 0 {
                     record.leader = -1;
                 }
                 if level(METADATA_VERSION) < FIRST_WITH_DIRECTORIES {
                     record.directories.clear();
                 }
-                values.push(encode::partition(&record, &Transition::default()));
+                values.push(encode::partition(&record, &PartitionTransition::default()));
                 assignment.replicas.insert((topic.id, number), record.replicas.to_vec());
             }
-            let configs = protection.configs(name, topic);
+            let configs = protection.protect_topic(name, topic);
             values.extend(configs.iter().map(|(key, value)| encode::topic_config(name, key, value)));
         }
         protection.check_tiering()?;
-        values.extend(records.state.settings(|key| !is_marker(key)));
-        values.extend(protection.suspensions.values());
-        let access = self.access(&topics)?;
-        values.extend(access.values);
-        findings.extend(access.findings);
-        values.push(producer_ids_after(records, inputs.nodes(), inputs.time_after_backup())?);
-        findings.extend(notes::partitions(&offline, &emptied));
+        values.extend(records.state.setting_records(|key| !is_protection_list_key(key)));
+        values.extend(protection.suspensions.encoded_records());
+        let acls = self.added_acls(&topics)?;
+        values.extend(acls.values);
+        findings.extend(acls.findings);
+        // The margin grows by one producer id for each millisecond that the cluster ran after the backup.
+        values.push(producer_ids_after(records, inputs.nodes(), inputs.ms_after_backup())?);
+        findings.extend(notes::offline_and_empty_partitions(&offline, &emptied));
         findings.extend(protection.findings());
         let given = inputs.topic_configs.keys();
         let unused: Vec<_> = given.filter(|name| !topics.contains_key(name.as_str())).collect();
         findings.extend(notes::unused_settings(&unused));
-        Ok(Rebuilt { values, assignment, findings })
+        Ok(RebuiltSnapshot { values, assignment, findings })
     }
 
-    fn access(&self, topics: &BTreeMap<&str, MergedTopic<'_>>) -> Result<AddedAcls, MetadataRefusal> {
-        let is_chosen =
-            self.inputs.copy.is_some() || self.authority == Authority::Records || self.known == KnownSettings::All;
+    fn added_acls(&self, topics: &BTreeMap<&str, MergedTopic<'_>>) -> Result<AddedAcls, MetadataRefusal> {
+        // The operator has chosen to return to the recorded state: by a copy or backup, or by trusting the records.
+        let is_chosen_state = self.inputs.copy.is_some()
+            || self.authority == Authority::Records
+            || self.known_settings == KnownSettings::All;
         let unrecorded: Vec<&str> =
             topics.iter().filter(|(_, topic)| topic.recorded.is_none()).map(|(name, _)| *name).collect();
-        AddedAcls::protect(self.inputs, self.records, is_chosen && self.records.is_whole(), &unrecorded)
+        AddedAcls::protect(
+            self.inputs,
+            self.records,
+            is_chosen_state && self.records.is_gapless_metadata(),
+            &unrecorded,
+        )
     }
 
-    /// Returns the partitions that only this node's checkpoints still name.
-    fn vanished(&self, topics: &BTreeMap<&str, MergedTopic<'_>>) -> BTreeSet<TopicPartition> {
+    /// Returns the partitions that this node's checkpoints name, but that have neither a directory nor a record.
+    fn checkpoint_only_partitions(&self, topics: &BTreeMap<&str, MergedTopic<'_>>) -> BTreeSet<TopicPartition> {
         if self.authority == Authority::Records {
             return BTreeSet::new();
         }
-        let mut served = PartitionHistory::of(&self.node.startup).served;
-        for partition in self.node.startup.logs().filter_map(|(_, log)| log.parsed.partition()) {
+        let mut served = PartitionHistory::from_checkpoints(&self.node.startup).with_watermark;
+        for partition in self.node.startup.logs().filter_map(|(_, log)| log.parsed_name.partition()) {
             served.remove(partition);
         }
         served.retain(|partition| {
@@ -184,7 +191,7 @@ impl Rebuild<'_> {
     }
 
     /// Raises the epochs of `record` above those in this node's own log, which may be newer than a copy.
-    fn pass_own_epochs(&self, topic: &str, record: &mut PartitionRecord) {
+    fn raise_above_own_epochs(&self, topic: &str, record: &mut PartitionRecord) {
         let own = self.node.records.image.topic(topic);
         if let Some(own) = own.and_then(|own| own.partitions.get(record.partition)) {
             record.leader_epoch.0 = record.leader_epoch.0.max(own.leader_epoch.0.saturating_add(EPOCH_MARGIN));
@@ -194,14 +201,25 @@ impl Rebuild<'_> {
 
     fn partition_count(&self, name: &str, topic: &MergedTopic<'_>) -> i32 {
         let internal = INTERNAL_TOPICS.iter().find(|(internal, _)| *internal == name && topic.recorded.is_none());
-        let configured = internal.map_or(0, |(_, key)| self.number(key, 50));
+        let configured = internal.map_or(0, |(_, key)| self.broker_setting(key, 50));
         topic.last_partition().max(topic.last_checkpointed).saturating_add(1).max(configured)
     }
 
     /// Returns a setting of the brokers, which create the internal topics. This node's own stands in if none sets it.
-    fn number(&self, key: &str, default: i32) -> i32 {
+    fn broker_setting(&self, key: &str, default: i32) -> i32 {
         let mut nodes = self.inputs.brokers().chain([self.inputs.own]);
         nodes.find_map(|node| node.property(key)?.parse().ok()).unwrap_or(default)
+    }
+
+    fn nodes_without_facts(&self) -> BTreeSet<i32> {
+        let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|node| node.log.brokers.iter().copied()).collect();
+        nodes.extend(self.node.voters());
+        nodes.extend(self.records.voters.iter().flatten().map(|voter| voter.id));
+        nodes.extend(recorded_brokers(self.records));
+        for reported in self.inputs.nodes() {
+            nodes.remove(&reported.node_id);
+        }
+        nodes
     }
 
     /// Refuses missing nodes and partitions unless the operator accepts them. Returns what the plan says about them.
@@ -210,16 +228,10 @@ impl Rebuild<'_> {
         topics: &BTreeMap<&str, MergedTopic<'_>>,
         brokers: &BTreeSet<i32>,
     ) -> Result<Vec<Finding>, MetadataRefusal> {
-        let export = notes::export_facts();
-        let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|node| node.log.brokers.iter().copied()).collect();
-        nodes.extend(self.node.voters());
-        nodes.extend(self.records.voters.iter().flatten().map(|voter| voter.id));
-        nodes.extend(recorded_brokers(self.records));
-        for reported in self.inputs.nodes() {
-            nodes.remove(&reported.node_id);
-        }
+        let export_hint = notes::export_facts_hint();
+        let without_facts = self.nodes_without_facts();
         let mut gaps = Vec::new();
-        let unexpected: BTreeSet<i32> = nodes.difference(&self.lost_nodes).copied().collect();
+        let unexpected: BTreeSet<i32> = without_facts.difference(&self.lost_nodes).copied().collect();
         if !unexpected.is_empty() {
             gaps.push(format!("there are no facts of {}", nodes_text(&unexpected)));
         }
@@ -233,7 +245,7 @@ impl Rebuild<'_> {
         }
         if brokers.is_empty() {
             let text = gaps.pop().unwrap_or_else(|| "there are no facts of any broker".to_owned());
-            return Err(RefusalKind::Incomplete.because(text).hint(&export).hint(notes::prefer_copy()));
+            return Err(RefusalKind::Incomplete.because(text).hint(&export_hint).hint(notes::prefer_copy_hint()));
         }
         let missing = topics.iter().flat_map(|(name, topic)| {
             let is_missing =
@@ -249,22 +261,22 @@ impl Rebuild<'_> {
         if !missing.is_empty() {
             gaps.push(format!("no node has a directory for {}", listed(&missing)));
         }
-        let wanted = usize::try_from(self.number("offsets.topic.replication.factor", 3)).unwrap_or(0);
+        let factor = usize::try_from(self.broker_setting("offsets.topic.replication.factor", 3)).unwrap_or(0);
         let offsets = topics.get(OFFSETS_TOPIC).filter(|topic| topic.recorded.is_none());
         let found = offsets.and_then(|topic| topic.holders.values().map(Vec::len).min());
-        if let Some(found) = found.filter(|found| *found < wanted) {
-            gaps.push(format!("{OFFSETS_TOPIC} has only {found} of the {wanted} replicas that offsets.topic.replication.factor asks for"));
+        if let Some(found) = found.filter(|found| *found < factor) {
+            gaps.push(format!("{OFFSETS_TOPIC} has only {found} of the {factor} replicas that offsets.topic.replication.factor asks for"));
         }
         if gaps.is_empty() || self.inputs.allow_missing {
-            let mut findings = Vec::from_iter(notes::missing_nodes(&nodes));
+            let mut findings = Vec::from_iter(notes::missing_nodes(&without_facts));
             if self.authority == Authority::Dirs {
                 findings.push(notes::brokers_included(brokers));
             }
             return Ok(findings);
         }
-        let mut refusal = RefusalKind::Incomplete.because(gaps.join(", and ")).hint(&export);
+        let mut refusal = RefusalKind::Incomplete.because(gaps.join(", and ")).hint(&export_hint);
         if self.authority == Authority::Dirs {
-            refusal = refusal.hint(notes::prefer_copy());
+            refusal = refusal.hint(notes::prefer_copy_hint());
         }
         if missing.iter().any(|name| name.starts_with("__")) {
             refusal = refusal.hint("If an internal topic was created with fewer partitions, put that number into server.properties, such as offsets.topic.num.partitions.");
@@ -273,18 +285,18 @@ impl Rebuild<'_> {
     }
 }
 
-/// Returns the record that makes producer ids continue far above all that `records` and `nodes` know, and `more` above.
+/// Returns the record that makes producer ids continue far above all in `records` and `nodes`, plus `extra_margin`.
 pub(super) fn producer_ids_after<'a>(
     records: &ReadableRecords,
     nodes: impl Iterator<Item = &'a NodeFacts>,
-    more: i64,
+    extra_margin: i64,
 ) -> Result<Vec<u8>, MetadataRefusal> {
     let ids = nodes.flat_map(|node| {
         let on_disk = node.replicas.iter().map(|replica| replica.end.highest_producer_id);
         on_disk.chain([node.log.next_producer_id])
     });
     let highest = ids.fold(records.state.next_producer_id, i64::max);
-    let next = highest.checked_add(PRODUCER_ID_MARGIN.saturating_add(more)).ok_or_else(|| {
+    let next = highest.checked_add(PRODUCER_ID_MARGIN.saturating_add(extra_margin)).ok_or_else(|| {
         RefusalKind::Conflict
             .because(format!("no producer ids are left after {highest}"))
             .hint(format!("Find the partition with that id: {}", CommandLine::verify()))
@@ -341,7 +353,7 @@ fn choose_levels(
     Ok((levels, vec![finding]))
 }
 
-/// Returns the levels of the newest log, or else others with the text of their source.
+/// Returns the levels of the newest log that has topics. Without one, it returns substitutes and names their source.
 fn base_levels(
     node: &LocalNode,
     inputs: &MergeInputs<'_>,
@@ -350,14 +362,15 @@ fn base_levels(
 ) -> Result<(Levels, Option<String>), MetadataRefusal> {
     let has_topics = records.image.topics().next().is_some();
     let logs = inputs.nodes().map(|node| (!node.log.topic_ids.is_empty(), node.log.end, node.log.features.clone()));
-    let logs = logs.chain([(has_topics, records.end, features(&records.image))]);
-    // A log without topics is what a startup on an empty directory writes, from the levels of the formatting.
+    let logs = logs.chain([(has_topics, records.end, feature_levels(&records.image))]);
+    // `max` prefers a log with topics, and then the latest end. A log without topics comes from a startup on an empty
+    // directory, and has only the levels that `kafka-storage.sh format` chose.
     let formatted = match logs.filter(|(.., levels)| levels.contains_key(METADATA_VERSION)).max() {
-        Some((true, _, levels)) => return Ok((levels, None)),
-        Some((false, _, levels)) => Some(levels),
-        None => node.log.bootstrap.bytes().and_then(|bytes| Bootstrap::parse("", bytes).features.ok()),
+        Some((has_topics, _, levels)) if has_topics => return Ok((levels, None)),
+        Some((.., levels)) => Some(levels),
+        None => node.log.bootstrap.bytes().and_then(|bytes| BootstrapFile::parse("", bytes).features.ok()),
     };
-    let given = inputs.features.get(METADATA_VERSION).map(|level| release_of_level(*level));
+    let given = inputs.features.get(METADATA_VERSION).map(|level| newest_release_within_level(*level));
     match (given.or(release), formatted.filter(|levels| levels.contains_key(METADATA_VERSION))) {
         (Some(version), _) => {
             let levels = default_features(version).map(|(name, level)| (name.to_owned(), level));
@@ -374,7 +387,7 @@ fn base_levels(
     }
 }
 
-/// Returns the lowest levels that the disks, the records and the release need, each with the reason.
+/// Returns the lowest levels that the disks, the records and the release need, as (feature, level, reason).
 fn needed_levels(
     node: &LocalNode,
     inputs: &MergeInputs<'_>,
@@ -387,7 +400,7 @@ fn needed_levels(
         ids.any(|id| Some(id) != first) || broker.setup.as_ref().is_some_and(|setup| setup.log_dirs > 1)
     });
     let is_dynamic = records.voters.is_some() || node.property("controller.quorum.voters").is_none();
-    let has = |kind| records.state.count(kind) > 0;
+    let has = |kind| records.state.access_count(kind) > 0;
     let uses_scram = inputs.nodes().any(|node| node.setup.as_ref().is_some_and(|setup| setup.uses_scram));
     let has_share_groups = inputs.replicas().any(|replica| replica.topic == "__share_group_state");
     let all = [
@@ -470,24 +483,25 @@ impl AddedAcls {
         is_chosen_state: bool,
         unrecorded_topics: &[&str],
     ) -> Result<Self, MetadataRefusal> {
-        let mut access = Self::default();
+        let mut acls = Self::default();
         let may_open = inputs.nodes().any(|node| WithoutAcl::of(node) <= WithoutAcl::Unknown);
-        let has_no_acl = records.state.count(AccessKind::Acl) == 0;
+        let has_no_acl = records.state.access_count(AccessKind::Acl) == 0;
         if may_open && !is_chosen_state {
             check_nodes_can_join(inputs)?;
-            access.close(&ALL_RESOURCES, "every resource", ALL_OPTIONS);
+            acls.close(&ALL_RESOURCES, "every resource", ALL_OPTIONS);
         } else if may_open && !unrecorded_topics.is_empty() {
             let topics: Vec<_> = unrecorded_topics.iter().map(|name| (AclResource::Topic, *name)).collect();
-            access.close(&topics, &format!("the newer topics ({})", listed(unrecorded_topics)), "--topic TOPIC");
+            acls.close(&topics, &format!("the newer topics ({})", listed(unrecorded_topics)), "--topic TOPIC");
         }
         if !is_chosen_state && (may_open || has_no_acl) {
-            access.admit_nodes(inputs);
+            acls.admit_nodes(inputs);
         }
         // A controller exits on an ACL that it already has.
-        access.values.retain(|value| !records.state.has_acl(value));
-        Ok(access)
+        acls.values.retain(|value| !records.state.has_acl(value));
+        Ok(acls)
     }
 
+    /// Denies `resources` to a placeholder. `described` names them in the message, and `options` for `kafka-acls.sh`.
     fn close(&mut self, resources: &[(AclResource, &str)], described: &str, options: &str) {
         let deny =
             |(kind, name): &(AclResource, &str)| encode::acl(*kind, name, PLACEHOLDER_PRINCIPAL, AclRule::DenyAll);
@@ -545,7 +559,8 @@ fn unidentified_nodes(inputs: &MergeInputs<'_>) -> BTreeSet<i32> {
     inputs.nodes().filter(|node| principals(node).contains(&None)).map(|node| node.node_id).collect()
 }
 
-/// Refuses if closing the cluster is certain to lock out one of its own nodes.
+/// Refuses if closing the cluster is certain to lock out one of its own nodes. No ACL can admit a node whose principal
+/// is unknown, so only `super.users` can.
 fn check_nodes_can_join(inputs: &MergeInputs<'_>) -> Result<(), MetadataRefusal> {
     let unidentified = unidentified_nodes(inputs);
     let mut open = inputs.nodes().filter(|node| WithoutAcl::of(node) == WithoutAcl::Allows);
@@ -603,7 +618,7 @@ pub(super) fn describe_access(inputs: &MergeInputs<'_>, acls: u64) -> Finding {
 ///
 /// A topic counts as deleted only if every broker that had a replica gave its facts and has no directory of it. A
 /// tiered topic stays, because its records may be in remote storage.
-fn reconcile(
+fn apply_changes_since_backup(
     topics: &mut BTreeMap<&str, MergedTopic<'_>>,
     records: &ReadableRecords,
     inputs: &MergeInputs<'_>,
@@ -618,11 +633,8 @@ fn reconcile(
             return true;
         };
         let mut replicas = recorded.partitions.values().flat_map(|partition| &partition.replicas);
-        if !on_disk.contains(&topic.id)
-            && replicas.all(|id| brokers.contains(id))
-            && !is_kafka_topic(name)
-            && !is_tiered(records.image.topic_configs(name))
-        {
+        let is_gone = !on_disk.contains(&topic.id) && replicas.all(|id| brokers.contains(id));
+        if is_gone && !is_kafka_topic(name) && !is_tiered(records.image.topic_configs(name)) {
             deleted.push((*name).to_owned());
             return false;
         }
@@ -632,7 +644,7 @@ fn reconcile(
             grown.push(format!("{name} ({before} to {now} partitions)"));
         }
         let numbers = recorded.partitions.numbered().iter().map(|(number, _)| *number);
-        let numbers = numbers.filter(|number| topic.newcomers(*number).next().is_some());
+        let numbers = numbers.filter(|number| topic.unassigned_holders(*number).next().is_some());
         moved.extend(numbers.map(|number| format!("{name}-{number}")));
         true
     });

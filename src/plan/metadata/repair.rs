@@ -1,14 +1,16 @@
 //! Chooses how to repair a metadata log by the node's role, and turns a choice of files into a plan of the engine.
 //!
-//! The repairs that write no record are planned here, and the others in `rewrite`.
+//! The repairs that write no record are planned here, and the others in `rewrite`. A *stray* is a partition dir that
+//! Kafka has renamed to `-stray` because the metadata did not assign it to the node. The diagnosis gives a `remedy` for
+//! the log: `Remove` some files, `Merge` the valid records into a new snapshot, or `Replace` the whole log.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use super::node::{LocalNode, NodeFacts};
-use super::notes::prefer_copy;
-use super::partitions::{KnownPartitions, Strays};
+use super::notes::prefer_copy_hint;
+use super::partitions::{KnownPartitions, StrayRenames};
 use super::refusal::{MetadataRefusal, RefusalKind, listed};
 use crate::format::file_name::{
     DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, QUORUM_STATE, segment_file_name,
@@ -101,33 +103,41 @@ pub(crate) fn advise(node: &LocalNode) -> RecommendedRepair {
     let known = KnownPartitions::of_records(&node.records);
     // A record that krescue cannot read may hold any partition.
     let is_understood = node.records.unknown_record.is_none();
-    let wanted = || node.replicas.iter().filter(|replica| !node.obsolete_strays.contains(&replica.dir_name));
-    let lacks_strays = is_understood && wanted().any(|replica| replica.facts.is_stray && known.lacks(&replica.facts));
-    let small = if !diagnosis.bad_files.is_empty() {
+    let dirs = || node.replicas.iter().filter(|replica| !node.obsolete_strays.contains(&replica.dir_name));
+    let lacks_strays = is_understood && dirs().any(|replica| replica.facts.is_stray && known.lacks(&replica.facts));
+    // This is the repair that fits if the log itself can stay.
+    let in_place = if !diagnosis.bad_files.is_empty() {
         RecommendedRepair::RemoveFiles
-    } else if known.restore_among(node, wanted()).is_ok_and(|strays| strays.renames.is_empty()) {
+    } else if known.restore_strays_among(node, dirs()).is_ok_and(|strays| strays.renames.is_empty()) {
         RecommendedRepair::None
     } else {
         RecommendedRepair::RestoreStrays
     };
+    let has_only_unknown_strays = lacks_strays && in_place == RecommendedRepair::None;
     if matches!(diagnosis.role, QuorumRole::Voter | QuorumRole::Observer) {
         // Only the leader can tell whether a stray still belongs here.
-        let needs_leader = diagnosis.remedy != LogRemedy::None || lacks_strays && small == RecommendedRepair::None;
-        return if needs_leader { RecommendedRepair::Refetch } else { small };
+        let needs_leader = diagnosis.remedy != LogRemedy::None || has_only_unknown_strays;
+        return if needs_leader { RecommendedRepair::Refetch } else { in_place };
     }
-    let lacks_partitions = is_understood && !known.lacking(node).is_empty();
+    let lacks_partitions = is_understood && !known.unknown_local_dirs(node).is_empty();
     let is_broker = node.log.quorum.as_ref().is_none_or(|config| config.is_broker);
+    // Every broker keeps a copy of the metadata log, so any other broker has one to take.
     let has_other_copies = !is_broker || !node.other_brokers().is_empty();
-    let is_lossless = node.records.losses.is_empty() && node.records.applied > 0 && !node.may_lack_end();
-    match diagnosis.remedy {
-        // A startup has truncated the log, and Kafka has not deleted the segments yet.
-        _ if node.records.with_truncated.is_some() && !has_other_copies => RecommendedRepair::Merge,
-        LogRemedy::Remove { .. } if !lacks_partitions => RecommendedRepair::RemoveFiles,
-        LogRemedy::None if !lacks_partitions && small == RecommendedRepair::None && lacks_strays => {
-            RecommendedRepair::Rebuild
+    let is_lossless = node.records.loss_offsets.is_empty() && node.records.applied_count > 0 && !node.may_lack_end();
+    // A startup has truncated the log, and Kafka has not deleted the segments yet.
+    if node.records.with_deleted_segments.is_some() && !has_other_copies {
+        return RecommendedRepair::Merge;
+    }
+    if !lacks_partitions {
+        match diagnosis.remedy {
+            LogRemedy::Remove { .. } => return RecommendedRepair::RemoveFiles,
+            LogRemedy::None if has_only_unknown_strays => return RecommendedRepair::Rebuild,
+            LogRemedy::None => return in_place,
+            LogRemedy::Merge | LogRemedy::Replace if is_lossless => return RecommendedRepair::Merge,
+            LogRemedy::Merge | LogRemedy::Replace => {}
         }
-        LogRemedy::None if !lacks_partitions => small,
-        _ if is_lossless && !lacks_partitions => RecommendedRepair::Merge,
+    }
+    match diagnosis.remedy {
         _ if has_other_copies => RecommendedRepair::Copy,
         LogRemedy::Merge | LogRemedy::Remove { .. } => RecommendedRepair::Merge,
         LogRemedy::None | LogRemedy::Replace => RecommendedRepair::Rebuild,
@@ -160,7 +170,7 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<MetadataDraft, MetadataR
 
 /// Refuses to keep the only voter's log if it lacks partitions of the `others`, as after a startup without it.
 pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Result<(), MetadataRefusal> {
-    let lacking = KnownPartitions::of_records(&node.records).lacking_on(others);
+    let lacking = KnownPartitions::of_records(&node.records).unknown_partitions_of(others);
     if node.diagnosis.role != QuorumRole::OnlyVoter || lacking.is_empty() {
         return Ok(());
     }
@@ -169,7 +179,7 @@ pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Resu
             "the metadata log does not know these partitions, so the brokers would rename them to -stray: {}",
             listed(lacking)
         ))
-        .hint(prefer_copy())
+        .hint(prefer_copy_hint())
         .hint(format!("Otherwise run {} with the same --facts.", CommandLine::metadata_rebuild())))
 }
 
@@ -180,31 +190,30 @@ pub(crate) fn check_leader(
     committed: LogEnd,
     known: &KnownPartitions,
 ) -> Result<(), MetadataRefusal> {
-    let restore = format!(
+    let restore_hint = format!(
         "If the controllers lost their log, stop them and keep this copy. Then run on a controller: {}",
         CommandLine::metadata_check()
     );
-    let lacking = known.lacking(node);
+    let lacking = known.unknown_local_dirs(node);
     if !lacking.is_empty() {
         return Err(RefusalKind::Quorum
             .because(format!(
                 "the quorum leader does not know these partitions, so the node would rename them to -stray: {}",
                 listed(lacking)
             ))
-            .hint(&restore)
+            .hint(&restore_hint)
             .hint("If their topics were deleted, move the directories out of the log dirs."));
     }
     // A snapshot holds only committed records.
     let snapshot = node.inspection().and_then(|log| log.snapshots.last());
-    match snapshot.filter(|snapshot| snapshot.end_offset > committed.offset || snapshot.epoch.0 > committed.epoch) {
-        Some(snapshot) => Err(RefusalKind::Quorum
-            .because(format!(
-                "the quorum leader has lost records: it is at offset {} in epoch {}, but this node has the snapshot {}",
-                committed.offset, committed.epoch, snapshot.name
-            ))
-            .hint(&restore)),
-        None => Ok(()),
-    }
+    let ahead =
+        snapshot.filter(|snapshot| snapshot.end_offset > committed.offset || snapshot.epoch.0 > committed.epoch);
+    let Some(snapshot) = ahead else { return Ok(()) };
+    let text = format!(
+        "the quorum leader has lost records: it is at offset {} in epoch {}, but this node has the snapshot {}",
+        committed.offset, committed.epoch, snapshot.name
+    );
+    Err(RefusalKind::Quorum.because(text).hint(&restore_hint))
 }
 
 /// What the quorum leader has.
@@ -219,8 +228,8 @@ pub(crate) struct LeaderMetadata {
 /// Plans to replace the log with the leader's. Unless `is_forced`, an undamaged log stays if the leader knows none of
 /// the strays.
 ///
-/// Only a node without records of its own may start on an empty log. Kafka can take the first part that it fetches for
-/// the whole log, and then renames the partitions of newer topics to `-stray`.
+/// Only a node whose partitions never had a record may start on an empty metadata log. Kafka can take the first part
+/// that it fetches for the whole log, and then renames the partitions of newer topics to `-stray`.
 pub(crate) fn plan_refetch(
     node: &LocalNode,
     leader: LeaderMetadata,
@@ -272,8 +281,7 @@ pub(super) enum FileChange {
 pub(crate) struct MetadataDraft {
     pub(crate) method: MetadataMethod,
     pub(super) change: FileChange,
-    pub(super) strays: Strays,
-    /// What the operator must know.
+    pub(super) strays: StrayRenames,
     pub(super) findings: Vec<Finding>,
 }
 
@@ -308,9 +316,9 @@ impl MetadataDraft {
                 .because(format!("{METADATA_LOG_DIR}/{} is not a regular file, so it cannot be backed up", entry.name))
                 .hint("Move it out of the log dirs."));
         }
-        let is_idle = self.strays.renames.is_empty()
+        let changes_nothing = self.strays.renames.is_empty()
             && matches!(&self.change, FileChange::Remove { files, .. } if files.is_empty());
-        let steps = if is_idle { Vec::new() } else { self.steps(entries, node) };
+        let steps = if changes_nothing { Vec::new() } else { self.steps(entries, node) };
         let verdict = if steps.is_empty() { Verdict::Nothing } else { Verdict::Mend };
         self.findings.append(&mut self.strays.findings);
         let mut log = Some(PartitionPlan {
@@ -320,7 +328,8 @@ impl MetadataDraft {
             ..PartitionPlan::of(METADATA_LOG_DIR.to_owned(), Some(TopicPartition::new(METADATA_TOPIC, 0)), verdict)
         });
         let mut log_dirs = Vec::new();
-        for dir in node.startup.dirs.iter().filter(|dir| dir.state == DirListing::Listed) {
+        for dir in node.startup.dirs.iter().filter(|dir| dir.listing == DirListing::Listed) {
+            // With no preflight problems to fix, this plan changes nothing yet. `mends` are its top-level changes.
             let mut plan = dir_plan(dir, &[]);
             let renames = self.strays.renames.iter().filter(|(path, _)| *path == dir.path);
             plan.mends = renames.map(|(_, repair)| repair.clone()).collect();
@@ -351,8 +360,9 @@ impl MetadataDraft {
         if len(LEADER_EPOCH_CHECKPOINT).is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT)) {
             steps.push(write(LEADER_EPOCH_CHECKPOINT, Vec::new()));
         }
+        // A voter gets a new `quorum-state`, because without one it could vote twice in an epoch.
         if self.method == MetadataMethod::RemoveFiles && self.removes(QUORUM_STATE) {
-            let vote = node.next_vote(&node.records, node.records.end.epoch);
+            let vote = node.next_quorum_state(&node.records, node.records.end.epoch);
             steps.extend(vote.map(|bytes| write(QUORUM_STATE, bytes)));
         }
         match &mut self.change {
@@ -381,7 +391,8 @@ impl MetadataDraft {
     }
 }
 
-/// Returns the reason of the steps. It differs between methods, so that the plans' hashes do.
+/// Returns the reason of the steps. It differs between methods, so that the plans' hashes do. The only steps of
+/// `RestoreStrays` are those that repeat what a stopped start does, as `MetadataDraft::steps` explains.
 fn step_reason(method: MetadataMethod) -> &'static str {
     match method {
         MetadataMethod::RemoveFiles => "the remaining files hold all metadata",

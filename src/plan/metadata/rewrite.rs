@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::backup::{Backup, LogFiles};
-use super::node::{LocalNode, NodeFacts, ReplicaFacts, check_known, check_release};
+use super::node::{LocalNode, NodeFacts, ReplicaFacts, check_records_known, check_release};
 use super::partitions::{Authority, EPOCH_MARGIN, KnownPartitions};
 use super::protection::KnownSettings;
 use super::rebuild::{Rebuild, producer_ids_after};
@@ -38,13 +38,11 @@ pub(crate) struct MergeInputs<'a> {
     pub(crate) others: &'a [NodeFacts],
     /// A log whose records are used instead of this node's.
     pub(crate) copy: Option<&'a LogCopy>,
-    /// The settings of `--topic-config`, by topic.
     pub(crate) topic_configs: &'a BTreeMap<String, BTreeMap<String, String>>,
     /// Whether the operator accepts that nodes or partitions are missing.
     pub(crate) allow_missing: bool,
     /// Whether the operator says that no setting changed after the records end.
     pub(crate) trust_settings: bool,
-    /// The levels of `--feature`.
     pub(crate) features: &'a BTreeMap<String, i16>,
 }
 
@@ -67,26 +65,29 @@ impl<'a> MergeInputs<'a> {
     }
 
     /// Returns the records to start from. Refuses if krescue does not know them, or the release of a node.
-    pub(super) fn records(&self, node: &'a LocalNode) -> Result<&'a ReadableRecords, MetadataRefusal> {
+    pub(super) fn starting_records(&self, node: &'a LocalNode) -> Result<&'a ReadableRecords, MetadataRefusal> {
         node.check_understood()?;
         for other in self.others {
             let release = other.setup.as_ref().and_then(|setup| setup.kafka_version);
             release.map_or(Ok(()), |release| check_release(other.node_id, release))?;
         }
-        match self.copy {
-            Some(copy) => copy.check_usable(node).map(|()| &copy.records),
-            None => Ok(&node.records),
-        }
+        let Some(copy) = self.copy else { return Ok(&node.records) };
+        copy.check_usable(node)?;
+        Ok(&copy.records)
     }
 
-    /// Returns which settings of `records` can be trusted. `is_located` means that no record is missing at their end.
-    pub(super) fn known(&self, records: &ReadableRecords, is_located: bool) -> Result<KnownSettings, MetadataRefusal> {
-        match (self.trust_settings, records.is_whole()) {
+    /// Returns which settings of `records` can be trusted. `has_end` means that they are complete after the last loss.
+    pub(super) fn known_settings(
+        &self,
+        records: &ReadableRecords,
+        has_end: bool,
+    ) -> Result<KnownSettings, MetadataRefusal> {
+        match (self.trust_settings, records.is_gapless_metadata()) {
             (true, true) => Ok(KnownSettings::All),
             (true, false) => Err(RefusalKind::NotApplicable
                 .because("--trust-settings needs records that are complete up to their end, but some are lost")
                 .hint("Leave it out, and give the settings that you know with --topic-config FILE.")),
-            (false, _) if is_located => Ok(KnownSettings::AfterLastLoss),
+            (false, _) if has_end => Ok(KnownSettings::AfterLastLoss),
             (false, _) => Ok(KnownSettings::Nothing),
         }
     }
@@ -96,7 +97,7 @@ impl<'a> MergeInputs<'a> {
     }
 
     /// Returns for how many milliseconds the partitions were written after the backup.
-    pub(super) fn time_after_backup(&self) -> i64 {
+    pub(super) fn ms_after_backup(&self) -> i64 {
         let written = self.nodes().filter_map(|node| node.setup.as_ref()?.last_write).max();
         let times = written.zip(self.backup_time());
         times.map_or(0, |(written, saved)| written.0.saturating_sub(saved.0).max(0))
@@ -104,8 +105,8 @@ impl<'a> MergeInputs<'a> {
 
     /// Returns the highest position of every known log. After a backup, the lost log may have grown by a record each
     /// millisecond and an epoch each minute.
-    pub(super) fn ends(&self) -> impl Iterator<Item = LogEnd> + use<'a> {
-        let elapsed = self.time_after_backup();
+    pub(super) fn log_ends(&self) -> impl Iterator<Item = LogEnd> + use<'a> {
+        let elapsed = self.ms_after_backup();
         let minutes = i32::try_from(elapsed / 60_000).unwrap_or(i32::MAX);
         let copied = self.copy.map(|copy| LogEnd {
             epoch: copy.records.end.epoch.saturating_add(minutes),
@@ -129,28 +130,29 @@ pub(crate) fn plan_merge<'a>(
             .hint(format!("To fetch the log from the quorum again: {}", CommandLine::metadata_repair()))
             .hint(format!("If the controllers lost their log too, run {} > FILE here, and rebuild on a controller with --facts FILE.", CommandLine::metadata_export())));
     }
-    let local = inputs.records(node)?;
-    let records = local.fullest();
-    check_known(records, "a truncated segment")?;
-    let known = KnownPartitions::of_records(records);
+    // `most_complete` adds the records of segments that a truncation has renamed to `.deleted`.
+    let records = inputs.starting_records(node)?.most_complete();
+    check_records_known(records, "a truncated segment")?;
+    let known_partitions = KnownPartitions::of_records(records);
     let is_rebuild = method == MetadataMethod::Rebuild;
-    let lacks_dirs = inputs.replicas().any(|replica| known.lacks(replica) && (is_rebuild || !replica.is_stray));
+    // A partition dir that the records do not know shows a loss. A `-stray` dir counts only for a rebuild.
+    let lacks_dirs =
+        inputs.replicas().any(|replica| known_partitions.lacks(replica) && (is_rebuild || !replica.is_stray));
     let lacks_end = node.may_lack_end();
-    let is_exact = records.losses.is_empty() && !lacks_dirs && records.image.feature(METADATA_VERSION).is_some();
+    let is_lossless =
+        records.loss_offsets.is_empty() && !lacks_dirs && records.image.feature_level(METADATA_VERSION).is_some();
     let sees_partitions = inputs.brokers().next().is_some();
-    // Refuse a rebuild of a log that has lost no record and knows every partition dir.
-    let is_own_exact = if inputs.copy.is_some() {
+    // Refuse a rebuild if this node's own log has lost no record, not even at its end, and knows every partition dir.
+    // Only a broker's facts list those dirs.
+    let is_own_log_complete = if inputs.copy.is_some() {
         let own = KnownPartitions::of_records(&node.records);
         inputs.own.log.is_intact && !inputs.replicas().any(|replica| own.lacks(replica))
     } else {
-        is_exact
+        is_lossless
     };
-    if is_rebuild
-        && is_own_exact
-        && sees_partitions
-        && node.records.with_truncated.is_none()
-        && (!lacks_end || node.diagnosis.remedy == LogRemedy::None)
-    {
+    let has_end_to_repair =
+        node.records.with_deleted_segments.is_some() || lacks_end && node.diagnosis.remedy != LogRemedy::None;
+    if is_rebuild && is_own_log_complete && sees_partitions && !has_end_to_repair {
         return Err(RefusalKind::NotApplicable
             .because(
                 "the metadata log has lost no record and knows every partition, so a rebuild would only lose settings",
@@ -158,30 +160,32 @@ pub(crate) fn plan_merge<'a>(
             .hint(format!("See whether it needs another repair: {}", CommandLine::metadata_check())));
     }
     // If nothing is lost and the records do not contradict each other, they go into the snapshot unchanged.
+    // A fault is an intact record that Kafka cannot apply.
     let has_fault = node
         .inspection()
         .is_some_and(|log| log.damage.is_empty() && log.snapshot_damage.is_none() && log.replayed.fault.is_some());
-    if is_exact && !is_rebuild && !lacks_end && !has_fault {
-        let mut values = records.state.snapshot_values(&records.image);
+    if is_lossless && !is_rebuild && !lacks_end && !has_fault {
+        let mut values = records.state.snapshot_records(&records.image);
         let next_id = records.state.next_producer_id;
         values.extend((next_id > 0).then(|| encode::producer_ids(ProducerId(next_id))));
-        let snapshot = new_snapshot(node, inputs.ends(), records.voters.as_deref(), &values)?;
+        let snapshot = new_snapshot(node, inputs.log_ends(), records.voters.as_deref(), &values)?;
         let restart = (!node.other_brokers().is_empty()).then(notes::restart_brokers);
         return Ok(MetadataDraft {
             method,
             change: FileChange::Replace(vec![snapshot]),
-            strays: known.restore_strays(node)?,
+            strays: known_partitions.restore_strays(node)?,
             findings: restart.into_iter().collect(),
         });
     }
-    check_no_copy(inputs)?;
+    check_no_intact_copy(inputs)?;
     // Unless the place of the loss is known, any topic may have lost a setting.
-    let is_located = !records.losses.is_empty() && !lacks_end && inputs.copy.is_none();
-    let known = inputs.known(records, is_located)?;
-    let rebuild = Rebuild { node, inputs, records, authority: Authority::Dirs, known, lost_nodes: BTreeSet::new() };
-    let mut findings = notes::losses(inputs, records);
-    if inputs.copy.is_some() && node.records.last_change > records.end {
-        findings.push(notes::newer_records_dropped(records.end, node.records.last_change));
+    let is_loss_located = !records.loss_offsets.is_empty() && !lacks_end && inputs.copy.is_none();
+    let known_settings = inputs.known_settings(records, is_loss_located)?;
+    let rebuild =
+        Rebuild { node, inputs, records, authority: Authority::Dirs, known_settings, lost_nodes: BTreeSet::new() };
+    let mut findings = notes::lost_settings(inputs, records);
+    if inputs.copy.is_some() && node.records.last_lasting_change > records.end {
+        findings.push(notes::newer_records_dropped(records.end, node.records.last_lasting_change));
     }
     draft_rebuild(&rebuild, if is_rebuild { method } else { MetadataMethod::MergeWithLoss }, findings)
 }
@@ -194,19 +198,19 @@ fn draft_rebuild(
 ) -> Result<MetadataDraft, MetadataRefusal> {
     let Rebuild { node, inputs, records, .. } = *rebuild;
     let result = rebuild.run()?;
-    let voter = own_voter(node, records)?;
-    let snapshot = new_snapshot(node, inputs.ends(), voter.as_ref().map(std::slice::from_ref), &result.values)?;
+    let voter = dynamic_voter(node, records)?;
+    let snapshot = new_snapshot(node, inputs.log_ends(), voter.as_ref().map(std::slice::from_ref), &result.values)?;
     findings.extend(result.findings);
     findings.extend(match method {
-        MetadataMethod::SingleVoter => notes::single_voter(node, inputs, voter.is_some()),
-        _ => notes::other_nodes(node, inputs, voter.is_some()),
+        MetadataMethod::SingleVoter => notes::steps_for_single_voter(node, inputs, voter.is_some()),
+        _ => notes::steps_for_other_nodes(node, inputs, voter.is_some()),
     });
     let strays = result.assignment.restore_strays(node)?;
     Ok(MetadataDraft { method, change: FileChange::Replace(vec![snapshot]), strays, findings })
 }
 
-/// Refuses while another node has an intact and current log that knows every topic.
-fn check_no_copy(inputs: &MergeInputs<'_>) -> Result<(), MetadataRefusal> {
+/// Refuses while another node has an intact and current log that knows every topic, unless `inputs.copy` is as new.
+fn check_no_intact_copy(inputs: &MergeInputs<'_>) -> Result<(), MetadataRefusal> {
     let topic_ids = inputs.topics_on_disk();
     let is_enough = |other: &&NodeFacts| {
         other.log.is_intact
@@ -236,9 +240,9 @@ fn new_snapshot(
             .because(format!("a metadata log claims epoch {epoch} and offset {offset}, and no higher ones exist"))
             .hint("Move the file with that number out of the log dirs."));
     };
-    // The time comes from the files, so that the same files give the same plan. A partition that is newer than the
-    // snapshot would be searched for signs of a lost end.
-    let formatted = node.home().and_then(|home| home.entry(META_PROPERTIES));
+    // The time comes from the files, so that the same files give the same plan. It is not before the last write to a
+    // partition, because a later check would then suspect that the metadata log has lost its end.
+    let formatted = node.metadata_home().and_then(|home| home.entry(META_PROPERTIES));
     let timestamp = Timestamp(formatted.map_or(0, |file| file.mtime_ns / 1_000_000)).max(node.records.timestamp());
     let timestamp = timestamp.max(node.last_write().unwrap_or(Timestamp::NONE));
     let epoch = LeaderEpoch(new_epoch);
@@ -247,7 +251,6 @@ fn new_snapshot(
 
 /// A metadata log that was copied from another node, or a backup.
 pub(crate) struct LogCopy {
-    /// The path as the operator gave it.
     pub(crate) path: PathBuf,
     /// The `cluster.id` of the `meta.properties` beside the log.
     pub(crate) cluster_id: String,
@@ -275,14 +278,15 @@ impl LogCopy {
     /// Refuses to write a snapshot from a copy of another cluster, or from records that krescue does not know.
     fn check_usable(&self, node: &LocalNode) -> Result<(), MetadataRefusal> {
         self.check_cluster(node)?;
-        check_known(&self.records, &self.path.display().to_string())
+        check_records_known(&self.records, &self.path.display().to_string())
     }
 
     fn check_cluster(&self, node: &LocalNode) -> Result<(), MetadataRefusal> {
         let path = self.path.display();
         let ours = node.cluster_id();
+        // Another distribution's log is refused for its unknown records, whatever its cluster id.
         if self.records.image.features().any(|(name, _)| is_vendor_feature(name)) {
-            return check_known(&self.records, &path.to_string());
+            return check_records_known(&self.records, &path.to_string());
         }
         if self.cluster_id != ours {
             return Err(RefusalKind::OtherCluster
@@ -312,12 +316,12 @@ impl LogCopy {
                     CommandLine::metadata_rebuild().from(&self.path)
                 )))
         };
-        if !self.is_complete || self.records.image.feature(METADATA_VERSION).is_none() {
+        if !self.is_complete || self.records.image.feature_level(METADATA_VERSION).is_none() {
             return refused(RefusalKind::Incomplete, format!("the metadata log in {path} is damaged or empty"));
         }
         let end = self.records.end;
         let theirs = others.iter().map(|other| (other.node_id, other.log.last_change));
-        let mut changes = theirs.chain([(node.id(), node.records.last_change)]);
+        let mut changes = theirs.chain([(node.id(), node.records.last_lasting_change)]);
         if let Some((id, change)) = changes.find(|(_, change)| *change > end) {
             let text = format!(
                 "the copy in {path} is outdated: it ends at offset {} in epoch {}, but node {id} has a change up to offset {} in epoch {}",
@@ -325,8 +329,8 @@ impl LogCopy {
             );
             return refused(RefusalKind::Quorum, text);
         }
-        let mut lacking = known.lacking_on(others);
-        lacking.extend(known.lacking(node).into_iter().map(str::to_owned));
+        let mut lacking = known.unknown_partitions_of(others);
+        lacking.extend(known.unknown_local_dirs(node).into_iter().map(str::to_owned));
         if !lacking.is_empty() {
             let text = format!(
                 "the copy in {path} does not know these partitions, so Kafka would rename them to -stray: {}",
@@ -340,16 +344,11 @@ impl LogCopy {
             partition.is_some_and(|partition| partition.leader_epoch.0 < facts.end.highest_epoch)
         };
         let theirs = others.iter().flat_map(|other| &other.replicas);
-        match node.replicas.iter().map(|replica| &replica.facts).chain(theirs).find(is_ahead) {
-            Some(replica) => {
-                let text = format!(
-                    "the copy in {path} is outdated: {} has a newer leader epoch than the copy knows",
-                    replica.name()
-                );
-                refused(RefusalKind::Quorum, text)
-            }
-            None => Ok(()),
-        }
+        let mut replicas = node.replicas.iter().map(|replica| &replica.facts).chain(theirs);
+        let Some(replica) = replicas.find(is_ahead) else { return Ok(()) };
+        let text =
+            format!("the copy in {path} is outdated: {} has a newer leader epoch than the copy knows", replica.name());
+        refused(RefusalKind::Quorum, text)
     }
 
     /// Refuses to give a controller a copy that was compared with nothing. With an outdated ISR, it would elect a
@@ -357,7 +356,7 @@ impl LogCopy {
     fn check_compared(&self, own: &NodeFacts, others: &[NodeFacts]) -> Result<(), MetadataRefusal> {
         let mut partitions = self.records.image.topics().flat_map(|(_, topic)| topic.partitions.values());
         let is_replicated = partitions.any(|partition| partition.replicas.len() > 1);
-        // Kafka always keeps a segment. Only a repair, which has compared the nodes, leaves a snapshot alone.
+        // Kafka always keeps a segment. A snapshot without one comes from a repair, which has compared the nodes.
         let is_repaired = self.records.end.epoch >= EPOCH_MARGIN
             && !self.files.iter().any(|(name, _)| PartitionFile::parse(name).is_log());
         if !is_replicated || is_repaired || own.has_role("broker") || !others.is_empty() {
@@ -366,7 +365,7 @@ impl LogCopy {
         Err(RefusalKind::Incomplete
             .because(format!("nothing on this controller shows that the copy in {} is current", self.path.display()))
             .hint("With an outdated copy, Kafka can elect a replica that lacks records, and the other replicas then delete theirs.")
-            .hint(notes::export_facts())
+            .hint(notes::export_facts_hint())
             .hint("If you have checked that no node has a newer log, add --allow-missing instead."))
     }
 
@@ -374,19 +373,15 @@ impl LogCopy {
     fn check_recent(&self, node: &LocalNode) -> Result<(), MetadataRefusal> {
         let end = self.records.timestamp();
         let written = node.last_write().filter(|time| time.0.saturating_sub(end.0) > MAX_AGE_MS);
-        written.map_or(Ok(()), |written| {
-            Err(RefusalKind::Incomplete
-                .because(format!(
-                    "the copy in {} ends at {}, but partitions were written at {}, so its settings may be outdated",
-                    self.path.display(),
-                    end.rfc3339(),
-                    written.rfc3339()
-                ))
-                .hint(format!(
-                    "To use it with retention turned off: {}",
-                    CommandLine::metadata_rebuild().from(&self.path)
-                )))
-        })
+        let Some(written) = written else { return Ok(()) };
+        Err(RefusalKind::Incomplete
+            .because(format!(
+                "the copy in {} ends at {}, but partitions were written at {}, so its settings may be outdated",
+                self.path.display(),
+                end.rfc3339(),
+                written.rfc3339()
+            ))
+            .hint(format!("To use it with retention turned off: {}", CommandLine::metadata_rebuild().from(&self.path))))
     }
 }
 
@@ -419,10 +414,11 @@ pub(crate) fn plan_copy(
         let sees_partitions = nodes().any(|node| node.has_role("broker"));
         findings.push(notes::end_of_copy(records.timestamp(), sees_partitions));
         findings.push(notes::restart_brokers());
-        let mut values = records.state.snapshot_values(&records.image);
+        let mut values = records.state.snapshot_records(&records.image);
+        // The copy is recent, so the producer ids need no extra margin.
         values.push(producer_ids_after(records, nodes(), 0)?);
         // A controller that was formatted again has a new directory id.
-        let voter = own_voter(node, records)?;
+        let voter = dynamic_voter(node, records)?;
         vec![new_snapshot(node, ends, voter.as_ref().map(std::slice::from_ref), &values)?]
     } else {
         if voters.contains(&node.id()) {
@@ -433,7 +429,7 @@ pub(crate) fn plan_copy(
             );
         }
         let highest = ends.map(|end| end.epoch).max().unwrap_or(0);
-        let vote = node.next_vote(records, highest).map(|bytes| (QUORUM_STATE.to_owned(), bytes));
+        let vote = node.next_quorum_state(records, highest).map(|bytes| (QUORUM_STATE.to_owned(), bytes));
         copy.files.into_iter().chain(vote).collect()
     };
     Ok(MetadataDraft {
@@ -457,25 +453,27 @@ pub(crate) fn plan_single_voter<'a>(
     node: &'a LocalNode,
     inputs: &MergeInputs<'a>,
 ) -> Result<MetadataDraft, MetadataRefusal> {
-    let records = inputs.records(node)?;
+    let records = inputs.starting_records(node)?;
     let lost_nodes = check_majority_lost(node, inputs, records)?;
     let known = KnownPartitions::of_records(records);
     let is_complete =
-        records.losses.is_empty() && !inputs.replicas().any(|replica| !replica.is_stray && known.lacks(replica));
+        records.loss_offsets.is_empty() && !inputs.replicas().any(|replica| !replica.is_stray && known.lacks(replica));
     let rebuild = Rebuild {
         node,
         inputs,
         records,
-        authority: if records.losses.is_empty() { Authority::Records } else { Authority::Dirs },
+        // Where the records and the partition dirs differ, the records are right unless some of them are lost.
+        authority: if records.loss_offsets.is_empty() { Authority::Records } else { Authority::Dirs },
         // The lost voters may have committed a change that no survivor has.
-        known: inputs.known(records, false)?,
+        known_settings: inputs.known_settings(records, false)?,
         lost_nodes,
     };
-    let findings = if is_complete { vec![notes::lost_majority(records.end)] } else { notes::losses(inputs, records) };
+    let findings =
+        if is_complete { vec![notes::lost_majority(records.end)] } else { notes::lost_settings(inputs, records) };
     draft_rebuild(&rebuild, MetadataMethod::SingleVoter, findings)
 }
 
-/// Refuses unless the quorum cannot elect a leader and `records` are the newest. Returns the voters without facts.
+/// Refuses unless the quorum cannot elect a leader and `records` are the newest. Returns the voters that may be lost.
 fn check_majority_lost(
     node: &LocalNode,
     inputs: &MergeInputs<'_>,
@@ -497,7 +495,7 @@ fn check_majority_lost(
             .because("this node is not a controller, so it cannot be the voter")
             .hint("Run this command on a controller. If all are lost, format a new one with the cluster's id and give it this node's log with --from DIR."));
     }
-    if records.image.feature(METADATA_VERSION).is_none() {
+    if records.image.feature_level(METADATA_VERSION).is_none() {
         return Err(RefusalKind::NotApplicable
             .because("no node has a metadata log that a quorum could start from")
             .hint(format!(
@@ -512,8 +510,8 @@ fn check_majority_lost(
     let intact = inputs.nodes().filter(|node| node.log.is_intact && voters.contains(&node.node_id));
     let intact: BTreeSet<i32> = intact.map(|node| node.node_id).collect();
     // The operator may already have made this node the only voter in the configuration.
-    let earlier = node.quorum_state().map_or(0, |state| state.current_voters.len());
-    if intact.len() * 2 > voters.len().max(earlier) {
+    let earlier_voter_count = node.quorum_state().map_or(0, |state| state.current_voters.len());
+    if intact.len() * 2 > voters.len().max(earlier_voter_count) {
         return Err(RefusalKind::NotApplicable
             .because(format!("a majority of the voters has an intact metadata log: {}", nodes_text(&intact)))
             .hint("Start these voters. The other nodes can then fetch the log from their leader."));
@@ -524,7 +522,7 @@ fn check_majority_lost(
 }
 
 /// Returns this node as the voter of a dynamic quorum, or `None` if the quorum is static.
-fn own_voter(node: &LocalNode, records: &ReadableRecords) -> Result<Option<Voter>, MetadataRefusal> {
+fn dynamic_voter(node: &LocalNode, records: &ReadableRecords) -> Result<Option<Voter>, MetadataRefusal> {
     if records.voters.is_none() && node.property("controller.quorum.voters").is_some() {
         return Ok(None);
     }
@@ -542,10 +540,10 @@ fn own_voter(node: &LocalNode, records: &ReadableRecords) -> Result<Option<Voter
     }
 }
 
-/// Returns the controller listeners that have a host name. An advertised address takes precedence.
+/// Returns the name, host and port of each controller listener that has a host. An advertised address comes first.
 pub(crate) fn configured_endpoints(node: &LocalNode) -> Vec<(String, String, u16)> {
     let endpoint = |name: &str| {
-        let mut listeners = node.list("advertised.listeners").chain(node.list("listeners"));
+        let mut listeners = node.list_property("advertised.listeners").chain(node.list_property("listeners"));
         listeners.find_map(|listener| {
             let (found, address) = listener.split_once("://")?;
             let (host, port) = address.rsplit_once(':')?;
@@ -556,5 +554,5 @@ pub(crate) fn configured_endpoints(node: &LocalNode) -> Vec<(String, String, u16
             Some((name.to_ascii_uppercase(), host.to_owned(), port.parse().ok()?))
         })
     };
-    node.list("controller.listener.names").filter_map(endpoint).collect()
+    node.list_property("controller.listener.names").filter_map(endpoint).collect()
 }

@@ -29,6 +29,7 @@ pub(crate) struct StartupFacts {
     pub image: Option<Arc<MetadataImage>>,
 }
 
+/// Where the cluster keeps its metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum MetadataStore {
     /// In ZooKeeper. This value is also used if the mode is unknown.
@@ -37,7 +38,7 @@ pub(crate) enum MetadataStore {
     /// In the metadata log, of which other controllers have copies.
     Quorum,
     /// In the metadata log of this node alone.
-    HereAlone,
+    OnlyThisNode,
 }
 
 /// The relevant settings from `server.properties`.
@@ -70,7 +71,7 @@ pub(crate) struct ControllerFacts {
     pub key: &'static str,
     pub is_self: bool,
     /// The connection error. `None` if the controller is reachable or is this node.
-    pub refused: Option<String>,
+    pub connect_error: Option<String>,
 }
 
 /// A port that the broker will bind.
@@ -81,9 +82,10 @@ pub(crate) struct PortFacts {
     /// Whether this is a controller listener. Those are bound before the logs are loaded; the others after.
     pub is_controller: bool,
     /// The bind error, or `None` if the port can be bound.
-    pub refused: Option<String>,
+    pub bind_error: Option<String>,
 }
 
+/// The OS user that the broker will run as.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StartupUser {
     pub uid: u32,
@@ -104,8 +106,9 @@ pub(crate) struct OwnerAndMode {
 }
 
 impl StartupUser {
-    /// Returns whether the user has all permission bits in `wanted` (4 read, 2 write, 1 search). ACLs are ignored.
-    pub(crate) fn may(&self, file: OwnerAndMode, wanted: u32) -> bool {
+    /// Returns whether the user has all permission bits in `needed` (4 read, 2 write, 1 search). ACLs are ignored.
+    pub(crate) fn has_access(&self, file: OwnerAndMode, needed: u32) -> bool {
+        // The mode has three bits each for the owner, the group and the others.
         let shift = if file.uid == self.uid {
             6
         } else if self.gids.contains(&file.gid) {
@@ -113,10 +116,11 @@ impl StartupUser {
         } else {
             0
         };
-        self.uid == 0 || (file.mode >> shift) & wanted == wanted
+        self.uid == 0 || (file.mode >> shift) & needed == needed
     }
 }
 
+/// A file that is read whole, such as a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) enum SmallFile {
     #[default]
@@ -127,10 +131,7 @@ pub(crate) enum SmallFile {
 
 impl SmallFile {
     pub(crate) fn bytes(&self) -> Option<&[u8]> {
-        match self {
-            Self::Bytes(bytes) => Some(bytes),
-            _ => None,
-        }
+        if let Self::Bytes(bytes) = self { Some(bytes) } else { None }
     }
 
     pub(crate) fn error(&self) -> Option<&FileError> {
@@ -149,7 +150,7 @@ pub(crate) struct EntryFacts {
     pub mtime_ns: i64,
     pub inode: u64,
     /// The number of entries in a directory that is not a partition. `None` if they were not counted.
-    pub children: Option<u64>,
+    pub child_count: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -166,6 +167,7 @@ impl DirListing {
     }
 }
 
+/// The state of a log dir's `.lock`, which a running broker holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LockFacts {
     Absent,
@@ -181,7 +183,7 @@ pub(crate) enum VolumeBacking {
     /// On a disk of this host.
     Disk,
     /// On another host, through a network file system.
-    Elsewhere,
+    Network,
     /// In memory, so that a reboot loses it.
     Memory,
 }
@@ -195,13 +197,12 @@ pub(crate) struct LogDirVolume {
     /// Mount options of the mount and of the file system.
     pub options: String,
     pub read_only: bool,
-    pub kept: VolumeBacking,
+    pub backing: VolumeBacking,
     /// Bytes that a user without privileges may still use.
     pub available: u64,
     /// Bytes that root may still use.
     pub free: u64,
-    /// The block size in bytes.
-    pub block: u64,
+    pub block_size: u64,
     /// The number of free inodes. `None` if the file system allocates them dynamically.
     pub free_inodes: Option<u64>,
 }
@@ -212,11 +213,12 @@ pub(crate) struct LogDirFacts {
     pub path: PathBuf,
     /// Whether the dir is in `log.dirs`. If not, it holds only the metadata log.
     pub has_logs: bool,
-    pub state: DirListing,
+    pub listing: DirListing,
     pub access: OwnerAndMode,
     pub volume: Option<LogDirVolume>,
     /// The entries whose names are valid UTF-8, sorted by name.
     pub entries: Vec<EntryFacts>,
+    /// `meta.properties`.
     pub meta: SmallFile,
     /// The offset checkpoints, each with its `.tmp` file.
     pub checkpoints: Vec<CheckpointFacts>,
@@ -237,12 +239,13 @@ pub(crate) struct CheckpointFacts {
 #[derive(Debug, Clone)]
 pub(crate) struct PartitionFacts {
     pub dir_name: String,
-    pub parsed: DirName,
+    pub parsed_name: DirName,
     pub access: OwnerAndMode,
     /// The error, if the directory cannot be listed.
-    pub unreadable: Option<FileError>,
+    pub list_error: Option<FileError>,
     /// The entries, sorted by name.
     pub entries: Vec<EntryFacts>,
+    /// `partition.metadata` and `leader-epoch-checkpoint`.
     pub metadata: SmallFile,
     pub epochs: SmallFile,
     /// The leader epochs found in the batches. They are read only if the checkpoint is unusable.
@@ -252,7 +255,7 @@ pub(crate) struct PartitionFacts {
     /// The offset gaps between segments. Compacted logs and logs of a running broker are not searched.
     pub gaps: GapSearch,
     /// Whether nothing shows that the log was ever compacted, so that each closed segment has had records.
-    pub is_gapless: bool,
+    pub is_never_compacted: bool,
 }
 
 /// A segment, as far as its directory entries describe it.
@@ -262,7 +265,7 @@ pub(crate) struct ListedSegment {
     /// Bytes of its `.log`.
     pub bytes: u64,
     /// Bytes of its `.index`; `None` if that is missing.
-    pub index: Option<u64>,
+    pub index_bytes: Option<u64>,
     /// The modification time, in ns since 1970.
     pub mtime_ns: i64,
 }
@@ -270,16 +273,14 @@ pub(crate) struct ListedSegment {
 impl PartitionFacts {
     /// Returns the partition, unless this is a `-stray`, `-future` or `-delete` dir.
     pub(crate) fn current_partition(&self) -> Option<&TopicPartition> {
-        if let DirName::Normal(partition) = &self.parsed { Some(partition) } else { None }
+        if let DirName::Normal(partition) = &self.parsed_name { Some(partition) } else { None }
     }
 
-    /// Returns the topic id, if `partition.metadata` is valid.
     pub(crate) fn topic_id(&self) -> Option<Uuid> {
         let metadata = PartitionMetadataFile::parse(self.metadata.bytes()?).ok()?;
         Some(metadata.topic_id)
     }
 
-    /// Returns the entries of `leader-epoch-checkpoint`, if it is valid.
     pub(crate) fn leader_epochs(&self) -> Option<Vec<EpochEntry>> {
         leader_epoch_checkpoint::parse(self.epochs.bytes()?).ok()
     }
@@ -294,13 +295,13 @@ impl PartitionFacts {
     /// recovery trims it.
     pub(crate) fn emptied_segments(&self) -> Vec<(Offset, Offset)> {
         let segments = self.segments();
-        let had_records = |segment: &ListedSegment| self.is_gapless || segment.index.is_some_and(|len| len > 0);
+        let had_records =
+            |segment: &ListedSegment| self.is_never_compacted || segment.index_bytes.is_some_and(|len| len > 0);
         let pairs = segments.iter().zip(segments.iter().skip(1));
         let emptied = pairs.filter(|(segment, _)| segment.bytes == 0 && had_records(segment));
         emptied.map(|(segment, next)| (segment.base_offset, next.base_offset)).collect()
     }
 
-    /// Returns its segments in order.
     pub(crate) fn segments(&self) -> Vec<ListedSegment> {
         let mut segments: Vec<ListedSegment> = Vec::new();
         // Many rules ask for the segments, and a suffix is much cheaper to compare than a name is to parse.
@@ -310,21 +311,17 @@ impl PartitionFacts {
         };
         for entry in files(".log") {
             if let PartitionFile::Segment { offset, kind: FileKind::Log } = PartitionFile::parse(&entry.name) {
-                segments.push(ListedSegment {
-                    base_offset: offset,
-                    bytes: entry.len,
-                    index: None,
-                    mtime_ns: entry.mtime_ns,
-                });
+                let EntryFacts { len, mtime_ns, .. } = *entry;
+                segments.push(ListedSegment { base_offset: offset, bytes: len, index_bytes: None, mtime_ns });
             }
         }
         segments.order_by_key(|segment| segment.base_offset);
         for entry in files(".index") {
             if let PartitionFile::Segment { offset, kind: FileKind::Index } = PartitionFile::parse(&entry.name)
-                && let Ok(at) = segments.binary_search_by_key(&offset, |of| of.base_offset)
-                && let Some(segment) = segments.get_mut(at)
+                && let Ok(index) = segments.binary_search_by_key(&offset, |segment| segment.base_offset)
+                && let Some(segment) = segments.get_mut(index)
             {
-                segment.index = Some(entry.len);
+                segment.index_bytes = Some(entry.len);
             }
         }
         segments
@@ -336,8 +333,8 @@ impl PartitionFacts {
 
     /// Returns the segments that Kafka scans after an unclean shutdown: the one with the recovery point and all later
     /// ones.
-    pub(crate) fn scanned(&self) -> Vec<ListedSegment> {
-        if matches!(self.parsed, DirName::Delete(_)) {
+    pub(crate) fn segments_to_scan(&self) -> Vec<ListedSegment> {
+        if matches!(self.parsed_name, DirName::Delete(_)) {
             return Vec::new();
         }
         let mut segments = self.segments();
@@ -347,12 +344,11 @@ impl PartitionFacts {
 
     /// Returns whether this is the metadata log, which Kafka's `LogManager` does not load.
     pub(crate) fn is_metadata_log(&self) -> bool {
-        self.parsed.is_cluster_metadata()
+        self.parsed_name.is_cluster_metadata()
     }
 }
 
 impl LogDirFacts {
-    /// Returns `meta.properties`, if it is valid.
     pub(crate) fn meta_properties(&self) -> Option<MetaProperties> {
         MetaProperties::parse(self.meta.bytes()?).ok()
     }
@@ -361,7 +357,6 @@ impl LogDirFacts {
         self.meta_properties()?.directory_id
     }
 
-    /// Returns the offset checkpoint in the file `name`, if it is valid.
     pub(crate) fn offset_checkpoint(&self, name: &str) -> Option<OffsetCheckpoint> {
         let checkpoint = self.checkpoints.iter().find(|checkpoint| checkpoint.name == name)?;
         OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
@@ -439,19 +434,19 @@ impl StartupFacts {
     }
 
     /// Returns the log dir that holds the metadata log, or should hold it.
-    pub(crate) fn metadata_home(&self) -> Option<&LogDirFacts> {
+    pub(crate) fn metadata_log_dir(&self) -> Option<&LogDirFacts> {
         let path = self.config.metadata_dir.as_ref()?;
         self.dirs.iter().find(|dir| dir.path == *path)
     }
 
-    /// Returns whether this release empties a segment on any I/O error during its recovery.
+    /// Returns whether this Kafka release empties a segment on any I/O error during its recovery.
     pub(crate) fn empties_on_io_error(&self) -> bool {
         self.version >= KafkaVersion::new(4, 0, 0)
     }
 
     /// Returns whether Kafka exits if `dir` fails. It does if `dir` holds the metadata log or is the only log dir.
     pub(crate) fn exits_on_failure_of(&self, dir: &Path) -> bool {
-        let logs = self.dirs.iter().filter(|of| of.has_logs).count();
-        self.config.metadata_dir.as_deref() == Some(dir) || logs <= 1
+        let log_dirs = self.dirs.iter().filter(|other| other.has_logs).count();
+        self.config.metadata_dir.as_deref() == Some(dir) || log_dirs <= 1
     }
 }

@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 use super::access::chown_owner;
 use super::facts::{LogDirFacts, MetadataStore, PartitionFacts, StartupFacts};
 use super::fixes::stamp;
-use super::identity::{agreed, format_command};
-use super::problem::{Problem, ProblemKind, StartupEffect, effect_text, offline};
-use super::stop::metadata_age;
+use super::identity::{common_value, format_command};
+use super::problem::{Problem, ProblemKind, StartupEffect, dir_failure_effect, effect_text};
+use super::stop::metadata_age_text;
 use crate::format::file_name::DirName;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{FindingCode, Severity};
 use crate::plan::FileStamp;
-use crate::plan::evacuation::{MAP_SUFFIX, evacuation_command, is_copy, marker_name, unsalvaged};
+use crate::plan::evacuation::{MAP_SUFFIX, evacuation_command, is_copy, marker_name, unsalvaged_segments};
 use crate::terms::{CommandLine, KafkaVersion, Placeholder, TopicPartition, Uuid, shell};
 
 /// The assumed rate at which replicas are refetched, in bytes per second.
@@ -27,26 +27,27 @@ const FETCH_RATE: u64 = 100_000_000;
 /// dir fails during startup.
 const RECREATES_BELOW: KafkaVersion = KafkaVersion::new(4, 1, 0);
 
+/// A partition that had a replica on the failed disk.
 struct LostPartition {
     partition: TopicPartition,
-    /// The other brokers in the ISR.
-    in_sync: Vec<i32>,
+    peers_in_sync: Vec<i32>,
     /// The size in bytes, if the dir can still be listed.
     bytes: Option<u64>,
 }
 
 /// Returns the directory id from `meta.properties`, or else the only assigned id that no other dir has.
-fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uuid> {
+fn failed_directory_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uuid> {
     if let Some(id) = failed.directory_id() {
         return Some(id);
     }
     let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
     let others: BTreeSet<Uuid> = others.filter_map(LogDirFacts::directory_id).collect();
     let image = facts.image.as_ref()?;
-    // A failed dir is dropped from the broker's registration, but partitions stay assigned to its id.
+    // A failed dir is dropped from the broker's registration, but partitions stay assigned to its id. Kafka's reserved
+    // ids stand for unassigned, lost and migrating dirs.
     let partitions = image.topics().flat_map(|(_, topic)| topic.partitions.values());
     let ids = partitions.filter_map(|partition| partition.directory_of(node));
-    agreed(ids.filter(|id| !others.contains(id) && !id.is_reserved()))
+    common_value(ids.filter(|id| !others.contains(id) && !id.is_reserved()))
 }
 
 /// Returns the findings and next steps for the failed log dir `path`, in order. They give the settings in the
@@ -55,42 +56,49 @@ fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uu
 /// # Errors
 ///
 /// Returns a message if `path` is not a log dir or the node id is unknown.
-pub(crate) fn check_failed(facts: &StartupFacts, path: &Path, view: &BrokerView) -> Result<Vec<Problem>, String> {
+pub(crate) fn failed_dir_problems(
+    facts: &StartupFacts,
+    path: &Path,
+    view: &BrokerView,
+) -> Result<Vec<Problem>, String> {
     let failed = facts.dirs.iter().find(|dir| dir.path == path);
     let failed = failed.ok_or_else(|| format!("{} is not in log.dirs", path.display()))?;
     let node = facts.config.node_id.ok_or("the broker's node.id is unknown")?;
-    let lost = on_dir(facts, failed, node);
+    let lost = lost_partitions(facts, failed, node);
     let mut problems = report_lost(facts, failed, lost.as_deref());
-    problems.push(remove_from_config(facts, failed, view));
-    problems.push(replacement(facts, failed, view));
-    problems.extend(lost.map(|lost| recreated_partitions(facts, &lost)));
-    let place = |problem: Problem| problem.dir(path).kind(ProblemKind::Other("failed_disk"));
-    Ok(problems.into_iter().map(place).collect())
+    problems.push(removal_step(facts, failed, view));
+    problems.push(replacement_steps(facts, failed, view));
+    problems.extend(lost.map(|lost| duplicates_warning(facts, &lost)));
+    let with_location = |problem: Problem| problem.dir(path).kind(ProblemKind::Other("failed_disk"));
+    Ok(problems.into_iter().map(with_location).collect())
 }
 
 /// Returns a one-line verdict on whether the partitions of a failed dir have other copies.
 ///
 /// The metadata of a stopped broker is as old as its stop. So `is_copied` must confirm each copy that it lists.
-pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path, is_copied: impl Fn(&TopicPartition) -> bool) -> String {
+pub(crate) fn failed_dir_verdict(
+    facts: &StartupFacts,
+    path: &Path,
+    is_copied: impl Fn(&TopicPartition) -> bool,
+) -> String {
     let failed = facts.dirs.iter().find(|dir| dir.path == path);
-    let known = failed.zip(facts.config.node_id);
-    let Some(lost) = known.and_then(|(failed, node)| on_dir(facts, failed, node)) else {
-        return "UNKNOWN what was on the disk. Keep it, because it may hold the \
-                only copy of some partitions."
+    let Some(lost) = failed.and_then(|failed| lost_partitions(facts, failed, facts.config.node_id?)) else {
+        return "UNKNOWN what was on the disk. Keep it, because it may hold the only copy of some partitions."
             .to_owned();
     };
-    let alone = lost.iter().filter(|lost| lost.in_sync.is_empty()).count();
-    if alone > 0 {
-        let partitions = counted(alone, "partition");
+    let sole_copies = lost.iter().filter(|lost| lost.peers_in_sync.is_empty()).count();
+    if sole_copies > 0 {
+        let partitions = counted(sole_copies, "partition");
         return format!("KEEP THE DISK: it holds the only in-sync replica of {partitions}. Save the data first.");
     }
-    if facts.config.metadata == MetadataStore::HereAlone && facts.config.metadata_dir.as_deref() == Some(path) {
+    if facts.config.metadata == MetadataStore::OnlyThisNode && facts.config.metadata_dir.as_deref() == Some(path) {
         return "KEEP THE DISK: it holds the metadata log of the only voter. Save it first.".to_owned();
     }
     let unconfirmed = lost.iter().filter(|lost| !is_copied(&lost.partition)).count();
     if unconfirmed > 0 {
         return format!(
-            "UNKNOWN whether data is at risk: no running broker is known to have {} in sync. Keep the disk until one has.",
+            "UNKNOWN whether data is at risk: no running broker is known to have {} in sync. \
+             Keep the disk until one has.",
             counted(unconfirmed, "partition")
         );
     }
@@ -99,41 +107,38 @@ pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path, is_copied: impl 
 
 /// Returns the partitions that the metadata places on the `failed` dir, or `None` if the metadata or the dir's id is
 /// unknown.
-fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<LostPartition>> {
+fn lost_partitions(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<LostPartition>> {
     let image = facts.image.as_ref()?;
-    let id = failed_id(facts, failed, node)?;
+    let id = failed_directory_id(facts, failed, node)?;
     let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
     // An empty log may be one that the broker recreated when the dir failed.
     let elsewhere: BTreeSet<&str> =
         others.flat_map(LogDirFacts::logs).filter(|log| log.bytes() > 0).map(|log| log.dir_name.as_str()).collect();
     let by_name: HashMap<&str, _> = failed.partitions.iter().map(|log| (log.dir_name.as_str(), log)).collect();
-    let mut all = Vec::new();
+    let mut lost = Vec::new();
     for (name, topic) in image.topics() {
-        for (number, partition) in topic.partitions.numbered() {
-            if !partition.replicas.contains(&node) {
+        for (number, state) in topic.partitions.numbered() {
+            if !state.replicas.contains(&node) {
                 continue;
             }
-            let partition_of = TopicPartition::new(name, *number);
-            let dir_name = partition_of.to_string();
-            let here = by_name.get(dir_name.as_str()).copied();
-            let was_here = match partition.directory_of(node) {
+            let partition = TopicPartition::new(name, *number);
+            let dir_name = partition.to_string();
+            let on_disk = by_name.get(dir_name.as_str()).copied();
+            let was_here = match state.directory_of(node) {
                 Some(assigned) if !assigned.is_reserved() => assigned == id,
                 // If the metadata assigns no dir, a partition that is in no other dir was on this one.
-                _ => here.is_some() || !elsewhere.contains(dir_name.as_str()),
+                _ => on_disk.is_some() || !elsewhere.contains(dir_name.as_str()),
             };
-            if !was_here {
-                continue;
+            if was_here {
+                let peers_in_sync = state.isr.iter().copied().filter(|id| *id != node).collect();
+                lost.push(LostPartition { partition, peers_in_sync, bytes: on_disk.map(PartitionFacts::bytes) });
             }
-            all.push(LostPartition {
-                bytes: here.map(PartitionFacts::bytes),
-                in_sync: partition.isr.iter().copied().filter(|id| *id != node).collect(),
-                partition: partition_of,
-            });
         }
     }
-    Some(all)
+    Some(lost)
 }
 
+/// Reports each partition whose only in-sync copy was on the disk, and how long refetching the others takes.
 fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPartition]>) -> Vec<Problem> {
     let Some(lost) = lost else {
         let text = "It is unknown which partitions were on this disk: this host has no readable metadata log.";
@@ -141,9 +146,9 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPa
         return vec![Problem::warning(FindingCode::FailedDisk, text).next(next)];
     };
     let mut problems = Vec::new();
-    let (alone, shared): (Vec<&LostPartition>, Vec<&LostPartition>) =
-        lost.iter().partition(|lost| lost.in_sync.is_empty());
-    for lost in &alone {
+    let (sole_copies, replicated): (Vec<&LostPartition>, Vec<&LostPartition>) =
+        lost.iter().partition(|lost| lost.peers_in_sync.is_empty());
+    for lost in &sole_copies {
         let bytes = lost.bytes.map_or_else(|| "size unknown".to_owned(), size_text);
         let name = lost.partition.to_string();
         let text = format!("This disk holds the only complete copy of {name} ({bytes}): no other replica was in sync.");
@@ -152,8 +157,8 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPa
         let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text);
         problems.push(problem.severity(Severity::Loss).partition(&name).next(next));
     }
-    let bytes: Option<u64> = shared.iter().map(|lost| lost.bytes).sum();
-    let fetched = match bytes {
+    let bytes: Option<u64> = replicated.iter().map(|lost| lost.bytes).sum();
+    let fetch_time = match bytes {
         Some(bytes) => format!(
             "about {} min for {} at {} MB/s",
             bytes / FETCH_RATE / 60 + 1,
@@ -164,75 +169,65 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPa
             "about 1 min per {} GB. The sizes cannot be read here; get them from the other \
              brokers: {}",
             FETCH_RATE * 60 / 1_000_000_000,
-            sizes_command(&shared)
+            sizes_command(&replicated)
         ),
     };
-    let age = facts.image.as_ref().map_or_else(String::new, |image| metadata_age(image.timestamp, facts.now));
+    let age = facts.image.as_ref().map_or_else(String::new, |image| metadata_age_text(image.timestamp, facts.now));
     let text = format!(
-        "The disk held {}, {} without another in-sync replica ({age}). Refetching the rest takes {fetched}",
+        "The disk held {}, {} without another in-sync replica ({age}). Refetching the rest takes {fetch_time}",
         counted(lost.len(), "partition"),
-        alone.len()
+        sole_copies.len()
     );
     problems.push(Problem::warning(FindingCode::FailedDisk, text));
     problems
 }
 
 /// Returns the command that queries the in-sync brokers for the sizes of their replicas.
-fn sizes_command(shared: &[&LostPartition]) -> String {
-    let peers: BTreeSet<i32> = shared.iter().flat_map(|lost| &lost.in_sync).copied().collect();
+fn sizes_command(replicated: &[&LostPartition]) -> String {
+    let peers: BTreeSet<i32> = replicated.iter().flat_map(|lost| &lost.peers_in_sync).copied().collect();
     let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
     format!("kafka-log-dirs.sh --bootstrap-server HOST:PORT --describe --broker-list {}", peers.join(","))
 }
 
 /// Returns the configuration change that removes the dir before startup.
-fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
+fn removal_step(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
+    let config = &facts.config;
     let others = facts.dirs.iter().filter(|dir| dir.has_logs && dir.path != failed.path);
-    let left: Vec<String> = others.map(|dir| dir.path.display().to_string()).collect();
-    let line = facts.config.log_dirs_line.map_or_else(String::new, |line| format!(" line {line}"));
-    let file =
-        facts.config.file.as_ref().map_or_else(|| "server.properties".to_owned(), |file| file.display().to_string());
-    let is_home = facts.config.metadata_dir.as_deref() == Some(&failed.path);
-    let at_startup = offline(facts, &failed.path);
-    let (text, next) = if is_home {
-        (
-            "The disk also held the metadata log. The broker will not start without it.".to_owned(),
-            format!(
-                "In {file}, set metadata.log.dir={} and log.dirs={}.",
-                left.first().map_or("ANOTHER_DIR", String::as_str),
-                left.join(",")
-            ),
-        )
+    let remaining: Vec<String> = others.map(|dir| dir.path.display().to_string()).collect();
+    let file = config.file.as_ref().map_or_else(|| "server.properties".to_owned(), |file| file.display().to_string());
+    let held_metadata_log = config.metadata_dir.as_deref() == Some(&failed.path);
+    let is_in_container = !view.mounts.is_empty();
+    let mut next = if is_in_container {
+        let log_dirs = remaining.iter().map(Path::new);
+        let metadata_dir = if held_metadata_log { log_dirs.clone().next() } else { None };
+        view.config_change((config.file.as_deref(), config.log_dirs_line), log_dirs, metadata_dir)
+    } else if held_metadata_log {
+        let metadata_dir = remaining.first().map_or("ANOTHER_DIR", String::as_str);
+        format!("In {file}, set metadata.log.dir={metadata_dir} and log.dirs={}.", remaining.join(","))
     } else {
-        (
-            format!("As long as this dir is in log.dirs, {}.", effect_text(at_startup)),
-            format!("Before you start the broker, edit {file}{line}: log.dirs={}", left.join(",")),
-        )
+        let line = config.log_dirs_line.map_or_else(String::new, |line| format!(" line {line}"));
+        format!("Before you start the broker, edit {file}{line}: log.dirs={}", remaining.join(","))
     };
-    let next = if view.mounts.is_empty() {
-        next
+    let at_startup = dir_failure_effect(facts, &failed.path);
+    let text = if held_metadata_log {
+        next.push_str(" A controller refetches its log from the other controllers. A sole controller needs a backup.");
+        "The disk also held the metadata log. The broker will not start without it.".to_owned()
     } else {
-        let dirs = left.iter().map(Path::new);
-        let home = if is_home { dirs.clone().next() } else { None };
-        view.config_change((facts.config.file.as_deref(), facts.config.log_dirs_line), dirs, home)
-    };
-    let next = if is_home {
-        format!("{next} A controller refetches its log from the other controllers. A sole controller needs a backup.")
-    } else {
-        next
+        format!("As long as this dir is in log.dirs, {}.", effect_text(at_startup))
     };
     Problem::new(FindingCode::FailedDisk, at_startup, text).severity(Severity::Warning).next(next)
 }
 
-/// Returns the steps that add a replacement disk to the broker.
-fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
+fn replacement_steps(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
     let user = facts.user.as_ref().map_or_else(|| "BROKER_USER".to_owned(), |user| shell::quote(&user.name));
     let owner = chown_owner(facts.user.as_ref());
     let path = shell::quote(&failed.path);
-    let setting = shell::quote(view.path(&failed.path));
+    let broker_path = shell::quote(view.broker_path(&failed.path));
     if !facts.config.is_kraft() {
-        let text = "To replace the disk, make a file system and mount it at the same place. ZooKeeper mode has no format step.";
+        let text = "To replace the disk, make a file system and mount it at the same place. \
+                    ZooKeeper mode has no format step.";
         return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text).next(format!(
-            "Run mkdir -p {path} && chown {owner} {path}, put {setting} back into log.dirs and start the broker. \
+            "Run mkdir -p {path} && chown {owner} {path}, put {broker_path} back into log.dirs and start the broker. \
                  It fetches the partitions that are assigned to it."
         ));
     }
@@ -241,22 +236,22 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) ->
         format_command(facts)
     );
     Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text).next(format!(
-        "Run mkdir -p {path} && chown {owner} {path}, and put {setting} back into log.dirs. \
+        "Run mkdir -p {path} && chown {owner} {path}, and put {broker_path} back into log.dirs. \
          Format as {user}; dirs that are already formatted are not changed. Mount by UUID in \
          fstab and start the broker. It fetches the partitions that are assigned to it."
     ))
 }
 
 /// Warns that the broker recreates partitions elsewhere, which conflicts with the old disk if it returns.
-fn recreated_partitions(facts: &StartupFacts, lost: &[LostPartition]) -> Problem {
+fn duplicates_warning(facts: &StartupFacts, lost: &[LostPartition]) -> Problem {
     let creates = if facts.version < RECREATES_BELOW { "creates" } else { "may create" };
-    let alone = lost.iter().filter(|lost| lost.in_sync.is_empty()).count();
+    let sole_copies = lost.iter().filter(|lost| lost.peers_in_sync.is_empty()).count();
     let text = format!(
         "Kafka {} {creates} empty copies of a failed dir's leader partitions in another log dir \
          ({} without another replica). When the old disk is back, startup fails with \"Duplicate \
          log directories\".",
         facts.version,
-        counted(alone, "partition")
+        counted(sole_copies, "partition")
     );
     Problem::new(FindingCode::FailedDisk, StartupEffect::Exits, text).severity(Severity::Warning).next(format!(
         "Keep the copy on the old disk if nothing was written to the new one. {} shows which copy is empty, and --fix \
@@ -266,12 +261,13 @@ fn recreated_partitions(facts: &StartupFacts, lost: &[LostPartition]) -> Problem
 }
 
 /// A log dir that is still in use although some of its partitions were evacuated.
-pub(crate) struct Evacuated<'a> {
+pub(crate) struct EvacuationProgress<'a> {
     pub(crate) source: &'a LogDirFacts,
     pub(crate) targets: Vec<&'a Path>,
+    /// The names of the partition dirs with a copy, and of those without one.
     pub(crate) copied: BTreeSet<&'a str>,
-    /// The partitions without a copy.
-    pub(crate) left: Vec<&'a str>,
+    pub(crate) uncopied: Vec<&'a str>,
+    /// The target that has the copy of the metadata log.
     metadata_dir: Option<&'a Path>,
 }
 
@@ -279,109 +275,104 @@ fn stamps(log: &PartitionFacts) -> Vec<FileStamp> {
     log.entries.iter().map(stamp).collect()
 }
 
-pub(crate) fn evacuated(facts: &StartupFacts) -> Vec<Evacuated<'_>> {
+pub(crate) fn evacuations_in_progress(facts: &StartupFacts) -> Vec<EvacuationProgress<'_>> {
     facts.dirs.iter().filter_map(|source| evacuation_progress(facts, source)).collect()
 }
 
 /// Returns which partitions of `source` have a matching copy, or `None` if none has. Marker files show the targets.
-fn evacuation_progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evacuated<'a>> {
-    let marked = |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|marker| marker.mtime_ns);
-    // A replaced disk can have become the target of a later evacuation.
-    let targets = facts.dirs.iter();
-    let targets: Vec<_> = targets.filter(|target| marked(source, target) > marked(target, source)).collect();
-    targets.first()?;
-    let copies = targets.iter().flat_map(|dir| {
-        let logs = dir.partitions.iter();
-        logs.map(|log| (log.dir_name.as_str(), (dir.path.as_path(), log)))
-    });
-    let copies: HashMap<_, _> = copies.collect();
-    let mut found = Evacuated {
+fn evacuation_progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<EvacuationProgress<'a>> {
+    let evacuated_at =
+        |from: &LogDirFacts, to: &LogDirFacts| to.entry(&marker_name(&from.path)).map(|marker| marker.mtime_ns);
+    // A replaced disk can have become the target of a later evacuation, so the newer marker gives the direction.
+    let targets: Vec<_> =
+        facts.dirs.iter().filter(|dir| evacuated_at(source, dir) > evacuated_at(dir, source)).collect();
+    if targets.is_empty() {
+        return None;
+    }
+    let mut copies: HashMap<&str, (&'a Path, &'a PartitionFacts)> = HashMap::new();
+    for &target in &targets {
+        copies.extend(target.partitions.iter().map(|log| (log.dir_name.as_str(), (target.path.as_path(), log))));
+    }
+    let mut progress = EvacuationProgress {
         source,
         targets: targets.iter().map(|target| target.path.as_path()).collect(),
         copied: BTreeSet::new(),
-        left: Vec::new(),
+        uncopied: Vec::new(),
         metadata_dir: None,
     };
     for log in &source.partitions {
         let name = log.dir_name.as_str();
-        let is_same = |copy| log.unreadable.is_none() && is_copy(&stamps(log), &stamps(copy));
+        let is_same = |copy| log.list_error.is_none() && is_copy(&stamps(log), &stamps(copy));
         match copies.get(name).filter(|(_, copy)| is_same(copy)) {
             Some((dir, _)) => {
-                found.copied.insert(name);
-                found.metadata_dir = found.metadata_dir.or(log.is_metadata_log().then_some(*dir));
+                progress.copied.insert(name);
+                progress.metadata_dir = progress.metadata_dir.or(log.is_metadata_log().then_some(*dir));
             }
-            None if matches!(log.parsed, DirName::Normal(_)) => found.left.push(name),
+            None if matches!(log.parsed_name, DirName::Normal(_)) => progress.uncopied.push(name),
             None => {}
         }
     }
-    (!found.copied.is_empty()).then_some(found)
+    (!progress.copied.is_empty()).then_some(progress)
 }
 
-/// Rewrites the advice for each evacuated log dir in the broker's own paths. `evacuation` cannot, because it does not
-/// know a container's mounts.
-pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
-    for problem in
-        problems.iter_mut().filter(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none())
-    {
-        let sources = evacuated(facts);
+/// Rewrites the advice for each evacuated log dir in the broker's own paths. `check_evacuations` cannot, because it
+/// does not know a container's mounts.
+pub(crate) fn use_broker_paths_in_advice(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
+    let is_of_log_dir = |problem: &Problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none();
+    for problem in problems.iter_mut().filter(|problem| is_of_log_dir(problem)) {
+        let sources = evacuations_in_progress(facts);
         if let Some(found) = sources.iter().find(|evacuated| Some(&evacuated.source.path) == problem.dir.as_ref()) {
-            problem.finding = still_in_use(facts, found, view).finding;
+            problem.finding = still_in_use_problem(facts, found, view).finding;
         }
     }
 }
 
 /// Reports each evacuated log dir that is still in use, and each copy that waits for its salvage.
-pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
-    let sources = evacuated(facts);
+pub(super) fn check_evacuations(facts: &StartupFacts) -> Vec<Problem> {
+    let sources = evacuations_in_progress(facts);
     let mut problems: Vec<_> =
-        sources.iter().map(|source| still_in_use(facts, source, &BrokerView::default())).collect();
+        sources.iter().map(|source| still_in_use_problem(facts, source, &BrokerView::default())).collect();
     for dir in &facts.dirs {
-        let has_map = |log: &&PartitionFacts| log.entries.iter().any(|file| file.name.ends_with(MAP_SUFFIX));
-        let logs = dir.logs().filter(|log| matches!(log.parsed, DirName::Normal(_)));
-        for log in logs.filter(has_map) {
+        // An evacuation leaves a map of the bytes that it could not read beside the file.
+        let has_unread_bytes = |log: &&PartitionFacts| log.entries.iter().any(|file| file.name.ends_with(MAP_SUFFIX));
+        let logs = dir.logs().filter(|log| matches!(log.parsed_name, DirName::Normal(_)));
+        for log in logs.filter(has_unread_bytes) {
             let next = format!("Run {}.", CommandLine::salvage().partition(&log.dir_name));
-            problems.extend(unsalvaged(&stamps(log)).map(|file| {
+            problems.extend(unsalvaged_segments(&stamps(log)).map(|file| {
                 let text = "This copy has zeros where the old disk could not be read. Kafka would truncate the \
                             partition there, or consumers would stop there.";
-                Problem::new(FindingCode::Unreadable, StartupEffect::FailsLater, text)
-                    .severity(Severity::Fatal)
-                    .dir(&dir.path)
-                    .partition(&log.dir_name)
-                    .file(&file.name)
-                    .next(&next)
+                let problem = Problem::new(FindingCode::Unreadable, StartupEffect::FailsLater, text).next(&next);
+                problem.severity(Severity::Fatal).dir(&dir.path).partition(&log.dir_name).file(&file.name)
             }));
         }
     }
     problems
 }
 
-fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) -> Problem {
-    let source = &found.source.path;
+fn still_in_use_problem(facts: &StartupFacts, progress: &EvacuationProgress<'_>, view: &BrokerView) -> Problem {
+    let source = &progress.source.path;
     let config = &facts.config;
     let others = facts.dirs.iter().filter(|dir| dir.has_logs && dir.path != *source);
-    let change = view.config_change(
-        (config.file.as_deref(), config.log_dirs_line),
-        others.map(|dir| dir.path.as_path()),
-        found.metadata_dir,
-    );
-    let copied = counted(found.copied.len(), "partition");
-    let (text, next) = match found.left.first() {
+    let remaining = others.map(|dir| dir.path.as_path());
+    let change = view.config_change((config.file.as_deref(), config.log_dirs_line), remaining, progress.metadata_dir);
+    let copied = counted(progress.copied.len(), "partition");
+    let (text, next) = match progress.uncopied.first() {
         None => {
             (format!("This log dir was evacuated ({copied}), but the broker is still configured to use it."), change)
         }
         Some(first) => (
             format!(
                 "The evacuation of this log dir is not finished. It has copied {copied}, and not {} (first: {first}).",
-                counted(found.left.len(), "other")
+                counted(progress.uncopied.len(), "other")
             ),
             format!(
                 "Run {} to copy the rest, or to see why that fails. To give the rest up: {change}",
-                evacuation_command(source, found.targets.iter().copied())
+                evacuation_command(source, progress.targets.iter().copied())
             ),
         ),
     };
-    let effect = match &found.source.volume {
-        Some(volume) if volume.read_only => offline(facts, source),
+    let effect = match &progress.source.volume {
+        Some(volume) if volume.read_only => dir_failure_effect(facts, source),
         _ => StartupEffect::Exits,
     };
     Problem::new(FindingCode::DuplicatePartition, effect, text).dir(source).next(next)
@@ -398,24 +389,25 @@ pub(crate) struct BrokerView {
 
 impl BrokerView {
     /// Returns the innermost mount point that has a path of this host, and the rest of the path.
-    fn split<'p>(&self, path: &'p Path) -> Option<(&PathBuf, &'p Path)> {
+    fn split_at_mount<'p>(&self, path: &'p Path) -> Option<(&PathBuf, &'p Path)> {
         let below = self.mounts.iter().filter_map(|(point, host)| Some((point, path.strip_prefix(host).ok()?)));
         below.min_by_key(|(_, rest)| rest.components().count())
     }
 
-    fn inside(&self, path: &Path) -> Option<PathBuf> {
-        let (point, rest) = self.split(path)?;
+    fn container_path(&self, path: &Path) -> Option<PathBuf> {
+        let (point, rest) = self.split_at_mount(path)?;
         Some(point.join(rest).components().collect())
     }
 
     /// Returns the path by which the broker knows a path of this host.
-    pub(crate) fn path(&self, path: &Path) -> PathBuf {
-        self.inside(path).unwrap_or_else(|| path.to_owned())
+    pub(crate) fn broker_path(&self, path: &Path) -> PathBuf {
+        self.container_path(path).unwrap_or_else(|| path.to_owned())
     }
 
-    /// Returns a warning, after a space, if one of `log_dirs` is in the container's own layer.
+    /// Returns a warning, after a space, if one of `log_dirs` is on no volume, but in the container's own `/`.
     pub(crate) fn recreation_warning(&self, log_dirs: &[impl AsRef<Path>]) -> &'static str {
-        if log_dirs.iter().filter_map(|dir| self.split(dir.as_ref())).any(|(point, _)| point.parent().is_none()) {
+        let mut mounts = log_dirs.iter().filter_map(|dir| self.split_at_mount(dir.as_ref()));
+        if mounts.any(|(point, _)| point.parent().is_none()) {
             " First copy the log dirs to a volume: removing the container deletes those that are on none."
         } else {
             ""
@@ -423,7 +415,7 @@ impl BrokerView {
     }
 
     /// Returns the instruction that makes the broker use `log_dirs`, and the metadata log in `metadata_dir` if that
-    /// moved. `file` is the broker's path of its configuration.
+    /// moved. `file` is the broker's path of its configuration, and `line` is where that sets `log.dirs`.
     pub(crate) fn config_change<'a>(
         &self,
         (file, line): (Option<&Path>, Option<usize>),
@@ -432,7 +424,7 @@ impl BrokerView {
     ) -> String {
         let log_dirs: Vec<&Path> = log_dirs.into_iter().collect();
         let setting = |key: &str, dirs: &[&Path]| {
-            let dirs: Vec<_> = dirs.iter().map(|dir| self.path(dir).display().to_string()).collect();
+            let dirs: Vec<_> = dirs.iter().map(|dir| self.broker_path(dir).display().to_string()).collect();
             let variable = |prefix: &str| format!("{prefix}{}", key.to_uppercase().replace('.', "_"));
             format!("{}={}", self.settings_prefix.map_or_else(|| key.to_owned(), variable), dirs.join(","))
         };
@@ -450,8 +442,9 @@ impl BrokerView {
             }
             None => format!("In the broker's own {file}{line}, set {change} before you start the broker."),
         };
-        let unseen = log_dirs.iter().filter(|dir| self.inside(dir).is_none());
-        unseen.fold(step, |step, dir| format!("{step} Mount {} in the container at the same path.", shell::quote(dir)))
+        let unmounted = log_dirs.iter().filter(|dir| self.container_path(dir).is_none());
+        unmounted
+            .fold(step, |text, dir| format!("{text} Mount {} in the container at the same path.", shell::quote(dir)))
     }
 }
 
@@ -479,7 +472,7 @@ mod tests {
     #[test]
     fn the_refetch_time_or_a_command_for_the_sizes_is_reported() {
         let reported = |facts: &StartupFacts| {
-            check_failed(facts, Path::new("/a"), &BrokerView::default()).unwrap().remove(0).finding.text
+            failed_dir_problems(facts, Path::new("/a"), &BrokerView::default()).unwrap().remove(0).finding.text
         };
         let mut facts = broker(vec![1, 2, 3]);
         let text = reported(&facts);
@@ -496,7 +489,7 @@ mod tests {
             facts.dirs[0].partitions.retain(|_| is_listed);
             facts.dirs[1].partitions.push(log("t-0", 0, &[bytes]));
             assert!(
-                failed_verdict(&facts, Path::new("/a"), |_| true)
+                failed_dir_verdict(&facts, Path::new("/a"), |_| true)
                     .starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 ")
             );
         }
@@ -504,7 +497,7 @@ mod tests {
 
     #[test]
     fn a_sole_copy_counts_though_the_metadata_names_no_dir_for_it() {
-        let verdict = |isr| failed_verdict(&broker(isr), Path::new("/a"), |_| true);
+        let verdict = |isr| failed_dir_verdict(&broker(isr), Path::new("/a"), |_| true);
         assert!(verdict(vec![1]).starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 "));
         assert!(verdict(vec![1, 2]).starts_with("NO DATA AT RISK"));
     }
@@ -512,13 +505,13 @@ mod tests {
     #[test]
     fn the_metadata_log_of_the_only_voter_is_a_sole_copy() {
         let mut facts = broker(vec![1, 2]);
-        facts.config.metadata = MetadataStore::HereAlone;
+        facts.config.metadata = MetadataStore::OnlyThisNode;
         facts.config.metadata_dir = Some("/a".into());
-        assert!(failed_verdict(&facts, Path::new("/a"), |_| true).starts_with("KEEP THE DISK"));
+        assert!(failed_dir_verdict(&facts, Path::new("/a"), |_| true).starts_with("KEEP THE DISK"));
     }
 
     #[test]
     fn a_copy_that_only_old_metadata_lists_gives_no_all_clear() {
-        assert!(failed_verdict(&broker(vec![1, 2]), Path::new("/a"), |_| false).starts_with("UNKNOWN"));
+        assert!(failed_dir_verdict(&broker(vec![1, 2]), Path::new("/a"), |_| false).starts_with("UNKNOWN"));
     }
 }

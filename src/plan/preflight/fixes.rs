@@ -14,7 +14,7 @@ use crate::plan::{
 };
 use crate::terms::Order;
 
-/// The parts of a fix plan that do not come from the problems.
+/// The parts of a fix plan that do not come from the problems. `version_source` says how the Kafka version was found.
 #[derive(Debug, Clone)]
 pub(crate) struct FixInputs {
     pub version_source: String,
@@ -34,17 +34,17 @@ impl FixInputs {
     }
 }
 
-/// Plans all fixes of `problems`. Log dirs and partitions without a fix stay unchanged.
+/// Plans all fixes of `problems` in the readable dirs of `log.dirs` (`has_logs`). `Mend` is the kind of such a plan.
 pub(crate) fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
-    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirListing::Listed);
+    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.listing == DirListing::Listed);
     inputs.into_plan(PlanKind::Mend, facts, dirs.map(|dir| dir_plan(dir, problems)).collect())
 }
 
 pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
     let mut repairs: Vec<DirRepair> = Vec::new();
     let mut steps: BTreeMap<&str, Vec<Step>> = BTreeMap::new();
-    let here = problems.iter().filter(|problem| problem.dir.as_deref() == Some(&dir.path));
-    for problem in here {
+    let in_dir = problems.iter().filter(|problem| problem.dir.as_deref() == Some(&dir.path));
+    for problem in in_dir {
         for fix in &problem.fixes {
             match (fix, &problem.partition) {
                 (Fix::Dir(repair), _) => repairs.push(repair.clone()),
@@ -60,17 +60,17 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
         DirRepair::RemoveDir { .. } | DirRepair::CreateDir { .. } | DirRepair::RenameDir { .. } => 2,
     });
     let partitions =
-        dir.partitions.iter().filter(|log| !matches!(log.parsed, DirName::Invalid | DirName::RemoteLogIndexCache));
+        dir.partitions.iter().filter(|log| !matches!(log.parsed_name, DirName::Invalid | DirName::RemoteLogIndexCache));
     LogDirPlan {
         stop: if dir.is_clean() { StopState::Clean } else { StopState::Unclean },
-        partitions: partitions.map(|log| log_plan(log, steps.remove(log.dir_name.as_str()))).collect(),
+        partitions: partitions.map(|log| partition_plan(log, steps.remove(log.dir_name.as_str()))).collect(),
         stamps: dir.entries.iter().filter(|entry| is_stamped(&entry.name)).map(stamp).collect(),
         mends: repairs,
         ..LogDirPlan::empty(dir.path.clone())
     }
 }
 
-/// Returns whether the plan records the state of this file in the log dir.
+/// Checks whether a change to this top-level file must make the plan stale.
 fn is_stamped(name: &str) -> bool {
     [ACCEPTED_LOSSES, CLEAN_SHUTDOWN_MARKER, META_PROPERTIES].contains(&name) || CHECKPOINTS.contains(&name)
 }
@@ -80,12 +80,13 @@ pub(crate) fn stamp(entry: &EntryFacts) -> FileStamp {
     FileStamp { name: entry.name.clone(), inode: entry.inode, len: entry.len, mtime_ns: entry.mtime_ns }
 }
 
-fn log_plan(log: &PartitionFacts, steps: Option<Vec<Step>>) -> PartitionPlan {
+fn partition_plan(log: &PartitionFacts, steps: Option<Vec<Step>>) -> PartitionPlan {
     let mut steps = steps.unwrap_or_default();
+    // Owners are set last, when all files exist.
     steps.order_by_key(|step| matches!(step.action, crate::plan::StepAction::SetOwner { .. }));
     let is_repaired = !steps.is_empty();
     let verdict = if is_repaired { Verdict::Mend } else { Verdict::Skipped { why: "nothing to repair".to_owned() } };
-    let partition = log.parsed.partition().cloned();
+    let partition = log.parsed_name.partition().cloned();
     let segments = log.segments().into_iter();
     PartitionPlan {
         steps,

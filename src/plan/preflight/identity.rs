@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::access::unwritable;
+use super::access::unwritable_advice;
 use super::facts::{DirListing, LogDirFacts, SmallFile, StartupFacts};
 use super::metadata_log::{LogContents, MetadataLogFacts};
-use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
-use crate::format::file_name::{DirName, META_PROPERTIES};
+use super::problem::{Fix, Problem, StartupEffect, dir_failure_effect, effect_text};
+use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesError, MetaPropertiesVersion};
 use crate::format::properties::Properties;
 use crate::log::FindingCode;
@@ -19,75 +19,72 @@ use crate::terms::{CommandLine, KafkaVersion, Uuid, shell};
 
 /// Kafka reserves the directory ids below this number.
 const RESERVED_DIRECTORY_IDS: u128 = 100;
+const CHECK_OR_FORMAT: &str =
+    "Check that this is the right directory and that its volume is mounted. For a new disk, run:";
 
 /// Reports each `meta.properties` that Kafka rejects. Its fix may restore the file from ids outside the log dirs.
-pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
+pub(super) fn check_meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
     let facts = ids.facts;
     let mut problems = Vec::new();
-    for dir in facts.dirs.iter().filter(|dir| dir.state == DirListing::Listed) {
-        let path = dir.path.join(META_PROPERTIES);
-        let off = offline(facts, &dir.path);
-        let (at_startup, mut text) = match &dir.meta {
-            SmallFile::Missing if facts.config.is_kraft() => (
-                StartupEffect::Exits,
-                format!(
-                    "meta.properties is missing. Kafka will exit with \"No `meta.properties` \
-                     found in {}\".",
-                    dir.path.display()
-                ),
-            ),
-            SmallFile::Missing => continue,
-            SmallFile::Unreadable(cause) => (off, format!("{cause}. {}.", effect_text(off))),
-            SmallFile::Bytes(bytes) => match MetaProperties::parse(bytes) {
-                Ok(meta) if meta.node_id.is_none() => match without_node_id(facts, &path, bytes) {
-                    Some(text) => (StartupEffect::Exits, text),
-                    None => continue,
-                },
-                Ok(_) => continue,
-                Err(error) => (off, format!("{}: {error}. {}.", path.display(), effect_text(off))),
-            },
-        };
-        let line = dir.meta.bytes().and_then(line_of);
+    for dir in facts.dirs.iter().filter(|dir| dir.listing == DirListing::Listed) {
+        let Some((at_startup, mut text)) = predict_rejection(facts, dir) else { continue };
+        let is_missing = dir.meta == SmallFile::Missing;
         // A dedicated controller has only the metadata log.
         let holds_logs = dir.logs().next().is_some() || dir.has_logs && dir.metadata_log().is_some();
-        let restored = if dir.meta == SmallFile::Missing && !holds_logs { None } else { ids.restore(dir) };
+        // A dir without the file and without logs may be a new disk or an empty mount point.
+        let restored = if is_missing && !holds_logs { None } else { ids.restore(dir) };
         let (fix, sources) = restored.unzip();
-        let next = match (sources, &dir.meta) {
-            (Some(sources), _) => {
-                format!("Run {} to write the file with the {sources}.", CommandLine::preflight().fix())
-            }
-            (None, _) if let Some(step) = ids.manual_step(dir) => step,
-            (None, _) if !facts.config.is_kraft() => {
-                "Make sure that broker.id is set in server.properties, then move the file out of the log dir. \
-                 A broker in ZooKeeper mode writes a new one at startup."
-                    .to_owned()
-            }
-            (None, SmallFile::Missing) if dir.entries.iter().all(|entry| entry.name == "lost+found") => {
-                let (cause, chown) = unwritable(facts, dir).unzip();
-                text.extend(cause.map(|cause| format!(" {cause}")));
-                empty_dir_step(facts, dir, chown)
-            }
-            (None, SmallFile::Missing) => format!(
-                "Check that this is the right directory and that its volume is mounted. For a new \
-                 disk, run: {}",
-                format_command(facts)
-            ),
-            (None, _) => format!(
+        let next = if let Some(sources) = sources {
+            format!("Run {} to write the file with the {sources}.", CommandLine::preflight().fix())
+        } else if let Some(step) = ids.manual_step(dir) {
+            step
+        } else if !facts.config.is_kraft() {
+            "Make sure that broker.id is set in server.properties, then move the file out of the log dir. \
+             A broker in ZooKeeper mode writes a new one at startup."
+                .to_owned()
+        } else if is_missing && dir.entries.iter().all(|entry| entry.name == "lost+found") {
+            let (cause, chown) = unwritable_advice(facts, dir).unzip();
+            text.extend(cause.map(|cause| format!(" {cause}")));
+            empty_dir_step(facts, dir, chown)
+        } else if is_missing {
+            format!("{CHECK_OR_FORMAT} {}", format_command(facts))
+        } else {
+            format!(
                 "No other log dir has the ids. Take cluster.id from another broker's meta.properties, or from \
                  this broker's server.log. Move this file out of the log dir, because Kafka's tool skips a dir \
                  that has one. Then run: {}",
                 format_command(facts)
-            ),
+            )
         };
+        let line = dir.meta.bytes().and_then(invalid_line);
         let problem = Problem::new(FindingCode::MetaProperties, at_startup, text).caused_by(dir.meta.error());
         problems.push(problem.dir(&dir.path).file(META_PROPERTIES).line(line).next(next).fix(fix));
     }
     problems
 }
 
+/// Returns what Kafka does about the file of `dir` and a message, or `None` if Kafka accepts the file.
+fn predict_rejection(facts: &StartupFacts, dir: &LogDirFacts) -> Option<(StartupEffect, String)> {
+    let path = dir.path.join(META_PROPERTIES);
+    let dir_failure = dir_failure_effect(facts, &dir.path);
+    match &dir.meta {
+        SmallFile::Missing if facts.config.is_kraft() => {
+            let error = format!("No `meta.properties` found in {}", dir.path.display());
+            Some((StartupEffect::Exits, format!("meta.properties is missing. Kafka will exit with \"{error}\".")))
+        }
+        SmallFile::Missing => None,
+        SmallFile::Unreadable(cause) => Some((dir_failure, format!("{cause}. {}.", effect_text(dir_failure)))),
+        SmallFile::Bytes(bytes) => match MetaProperties::parse(bytes) {
+            Ok(meta) if meta.node_id.is_none() => Some((StartupEffect::Exits, no_node_id_text(facts, &path, bytes)?)),
+            Ok(_) => None,
+            Err(error) => Some((dir_failure, format!("{}: {error}. {}.", path.display(), effect_text(dir_failure)))),
+        },
+    }
+}
+
 /// Describes how Kafka exits on a file without a node id. In ZooKeeper mode it writes the file again, but before 3.7
 /// only if the other log dirs have no different one.
-fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<String> {
+fn no_node_id_text(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<String> {
     let mut all = facts.dirs.iter().filter_map(LogDirFacts::meta_properties);
     let error = if facts.config.is_kraft() {
         "Error: node ID not found"
@@ -107,8 +104,7 @@ fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<St
 /// Returns the next step for an empty log dir. `chown` is the command that makes it writable, if it is not.
 fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>) -> String {
     // A mount point without its volume is empty and belongs to root too, but it is on the root volume.
-    let volume = dir.volume.as_ref();
-    let is_mounted = volume.is_some_and(|volume| volume.mount_point.parent().is_some());
+    let is_mounted = dir.volume.as_ref().is_some_and(|volume| volume.mount_point.parent().is_some());
     let format = format_command(facts);
     match chown {
         Some(chown) if is_mounted => format!(
@@ -116,15 +112,13 @@ fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>
              {chown} as root, and then {format} as the broker's user."
         ),
         Some(chown) => format!(
-            "The directory is empty and on the root volume. If it should have data, check that its volume is mounted, and do \
-             not format it. If it is new, run {chown} as root."
+            "The directory is empty and on the root volume. If it should have data, check that its volume is \
+             mounted, and do not format it. If it is new, run {chown} as root."
         ),
         None if dir.entries.is_empty() => {
             "The directory is empty. Check that its volume is mounted, and do not format it.".to_owned()
         }
-        None => format!(
-            "Check that this is the right directory and that its volume is mounted. For a new disk, run: {format}"
-        ),
+        None => format!("{CHECK_OR_FORMAT} {format}"),
     }
 }
 
@@ -132,8 +126,7 @@ fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>
 pub(super) fn format_command(facts: &StartupFacts) -> String {
     let cluster = facts.dirs.iter().find_map(|dir| dir.meta_properties()?.cluster_id);
     let cluster = cluster.unwrap_or_else(|| "CLUSTER_ID".to_owned());
-    let config = facts.config.file.as_ref();
-    let config = config.map_or_else(|| "server.properties".to_owned(), shell::quote);
+    let config = facts.config.file.as_ref().map_or_else(|| "server.properties".to_owned(), shell::quote);
     // As a word of its own, an id that starts with a dash would be taken for an option.
     let id_option = if cluster.starts_with('-') { "--cluster-id=" } else { "-t " };
     // The node joins the existing quorum. `--standalone` would start a second one.
@@ -147,7 +140,7 @@ pub(super) fn format_command(facts: &StartupFacts) -> String {
 }
 
 /// Returns the 1-based line number of the invalid property.
-fn line_of(bytes: &[u8]) -> Option<usize> {
+fn invalid_line(bytes: &[u8]) -> Option<usize> {
     let key = match MetaProperties::parse(bytes) {
         Err(MetaPropertiesError::Version(_)) => "version",
         Err(MetaPropertiesError::NodeId { key, .. }) => key,
@@ -161,25 +154,24 @@ fn line_of_key(bytes: &[u8], key: &str) -> Option<usize> {
     Some(Properties::parse(bytes).ok()?.property(key)?.line)
 }
 
-/// Returns the value if all are equal.
-pub(crate) fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Option<T> {
+pub(crate) fn common_value<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Option<T> {
     let mut values = values.into_iter();
     let first = values.next()?;
     values.all(|other| other == first).then_some(first)
 }
 
 /// Compares the ids of all dirs with each other and with the configuration.
-pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_ids(facts: &StartupFacts) -> Vec<Problem> {
     let metas: Vec<(&LogDirFacts, MetaProperties)> =
         facts.dirs.iter().filter_map(|dir| Some((dir, dir.meta_properties()?))).collect();
-    let row = |(dir, meta): &(&LogDirFacts, MetaProperties)| {
+    let describe = |(dir, meta): &(&LogDirFacts, MetaProperties)| {
         let cluster = meta.cluster_id.as_deref().unwrap_or("unknown");
         let node = meta.node_id.map_or_else(|| "unknown".to_owned(), |id| id.to_string());
         format!("{}: cluster {cluster}, node {node}", dir.path.display())
     };
-    let table = || metas.iter().map(row).collect::<Vec<_>>().join("; ");
+    let all_ids_text = || metas.iter().map(describe).collect::<Vec<_>>().join("; ");
     let mut problems = Vec::new();
-    let at = |dir: &LogDirFacts, text: String, next: &str, key: &str| {
+    let mismatch = |dir: &LogDirFacts, text: String, next: &str, key: &str| {
         let line = dir.meta.bytes().and_then(|bytes| line_of_key(bytes, key));
         let problem = Problem::new(FindingCode::IdentityMismatch, StartupEffect::Exits, text);
         problem.dir(&dir.path).file(META_PROPERTIES).line(line).next(next)
@@ -190,10 +182,10 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
             let text = format!(
                 "cluster.id is {id} here but {first} in another log dir. Kafka will exit with \
                  \"Invalid cluster.id\" ({}).",
-                table()
+                all_ids_text()
             );
             let next = "Find out which disk belongs to another cluster. Do not edit the ids.";
-            problems.push(at(dir, text, next, "cluster.id"));
+            problems.push(mismatch(dir, text, next, "cluster.id"));
         }
     }
     if let Some(node) = facts.config.node_id {
@@ -202,22 +194,22 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                 let text = format!(
                     "node.id is {id} here but {node} in server.properties. Kafka will exit with \
                      \"Stored node id {id} doesn't match previous node id {node}\" ({}).",
-                    table()
+                    all_ids_text()
                 );
                 let next = "Start the broker that these disks belong to, or correct node.id in server.properties.";
-                problems.push(at(dir, text, next, "node.id"));
+                problems.push(mismatch(dir, text, next, "node.id"));
             }
         }
     }
-    let mut seen: BTreeMap<Uuid, &LogDirFacts> = BTreeMap::new();
+    let mut dir_by_id: BTreeMap<Uuid, &LogDirFacts> = BTreeMap::new();
     for (dir, id) in metas.iter().filter_map(|(dir, meta)| Some((dir, meta.directory_id?))) {
         if u128::from_be_bytes(id.0) < RESERVED_DIRECTORY_IDS {
             let text = format!(
                 "directory.id {id} is one of the ids that Kafka reserves, and the broker does not start with it."
             );
             let next = "Remove the directory.id line. The broker writes a new id at startup.";
-            problems.push(at(dir, text, next, "directory.id"));
-        } else if let Some(first) = seen.insert(id, dir) {
+            problems.push(mismatch(dir, text, next, "directory.id"));
+        } else if let Some(first) = dir_by_id.insert(id, dir) {
             let text = format!(
                 "directory.id {id} is also used by {}, which is typical of a cloned disk. Kafka \
                  will exit with \"Duplicate directory ID\".",
@@ -228,7 +220,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                  at startup, and no data is lost.",
                 dir.path.join(META_PROPERTIES).display()
             );
-            problems.push(at(dir, text, next, "directory.id"));
+            problems.push(mismatch(dir, text, next, "directory.id"));
         }
     }
     problems
@@ -254,7 +246,7 @@ pub(crate) fn lacks_cluster_id(facts: &StartupFacts) -> bool {
     facts.config.is_kraft() && facts.dirs.iter().all(is_lost) && facts.dirs.iter().any(|dir| !dir.partitions.is_empty())
 }
 
-/// What the host knows of its ids.
+/// The places from which a lost `meta.properties` can be restored.
 pub(super) struct KnownIds<'a> {
     pub(super) facts: &'a StartupFacts,
     pub(super) metadata: &'a MetadataLogFacts,
@@ -263,11 +255,11 @@ pub(super) struct KnownIds<'a> {
 }
 
 impl KnownIds<'_> {
-    /// Returns the fix that writes the file of `dir`, and the words for the sources of its ids.
+    /// Returns the fix that writes the file of `dir`, and a text that names the sources of its ids.
     fn restore(&self, dir: &LogDirFacts) -> Option<(Fix, String)> {
-        let (meta, source) = match self.by_other_dirs(dir) {
+        let (meta, source) = match self.file_from_other_dirs(dir) {
             Some(meta) => (meta, "the other log dirs"),
-            None => self.by_traces(dir)?,
+            None => self.file_from_traces(dir)?,
         };
         let reason = format!("ids from {source} and the cluster metadata");
         let write = DirRepair::Write {
@@ -289,21 +281,21 @@ impl KnownIds<'_> {
         let found: BTreeSet<_> =
             self.traces.iter().map(|trace| format!(" {} names {}.", trace.source, trace.cluster_id)).collect();
         Some(format!(
-            "Nothing on this host proves the cluster id.{} Take it from another node's meta.properties, or from an older \
-             server.log. Do not format the directory. Write the file with these four lines: version=1, node.id={node_id}, \
-             directory.id={directory_id} and cluster.id=CLUSTER_ID",
+            "Nothing on this host proves the cluster id.{} Take it from another node's meta.properties, or from an \
+             older server.log. Do not format the directory. Write the file with these four lines: version=1, \
+             node.id={node_id}, directory.id={directory_id} and cluster.id=CLUSTER_ID",
             String::from_iter(found)
         ))
     }
 
     /// Returns the file for `dir`, if the other log dirs agree on their ids and the configuration does not contradict
     /// them.
-    fn by_other_dirs(&self, dir: &LogDirFacts) -> Option<MetaProperties> {
+    fn file_from_other_dirs(&self, dir: &LogDirFacts) -> Option<MetaProperties> {
         let facts = self.facts;
         let others = facts.dirs.iter().filter(|other| other.path != dir.path);
         let others: Vec<_> = others.filter_map(LogDirFacts::meta_properties).collect();
-        let cluster_id = agreed(others.iter().filter_map(|meta| meta.cluster_id.clone()))?;
-        let node_id = agreed(others.iter().filter_map(|meta| meta.node_id))?;
+        let cluster_id = common_value(others.iter().filter_map(|meta| meta.cluster_id.clone()))?;
+        let node_id = common_value(others.iter().filter_map(|meta| meta.node_id))?;
         if facts.config.node_id.is_some_and(|id| id != node_id) {
             return None;
         }
@@ -318,15 +310,16 @@ impl KnownIds<'_> {
     }
 
     /// Returns the file for `dir` with the cluster id of a trace, and that trace's source.
-    fn by_traces(&self, dir: &LogDirFacts) -> Option<(MetaProperties, &str)> {
+    fn file_from_traces(&self, dir: &LogDirFacts) -> Option<(MetaProperties, &str)> {
         let node_id = self.confirmed_node_id(dir)?;
-        let trace = self.proved_trace(node_id)?;
-        let remains = String::from_utf8_lossy(dir.meta.bytes().unwrap_or_default());
+        let trace = self.trusted_trace(node_id)?;
+        let damaged_text = String::from_utf8_lossy(dir.meta.bytes().unwrap_or_default());
         // A damaged file may still have its cluster id, or the start of it.
-        let mut remaining_ids = remains.lines().filter_map(|line| line.strip_prefix("cluster.id="));
+        let mut remaining_ids = damaged_text.lines().filter_map(|line| line.strip_prefix("cluster.id="));
         if remaining_ids.any(|id| !trace.cluster_id.starts_with(id.trim_end_matches(['\0', ' ']))) {
             return None;
         }
+        // No other log dir has a usable file, so no directory id is taken.
         let directory_id = self.directory_id(dir, node_id, &[]);
         // With a new directory id, a dynamic quorum would not recognize its voter.
         if directory_id.is_none() && self.facts.config.is_dynamic_controller {
@@ -348,12 +341,8 @@ impl KnownIds<'_> {
         let is_static_voter =
             self.metadata.quorum.as_ref().is_some_and(|quorum| quorum.static_voters.contains(&node_id));
         let is_known = image.broker(node_id).is_some() || image.voters.contains(&node_id) || is_static_voter;
-        let has_foreign_replica = dir.logs().any(|log| match &log.parsed {
-            DirName::Normal(name) => {
-                image.partition(name).is_some_and(|partition| !partition.replicas.contains(&node_id))
-            }
-            _ => false,
-        });
+        let mut states = dir.logs().filter_map(|log| image.partition(log.current_partition()?));
+        let has_foreign_replica = states.any(|state| !state.replicas.contains(&node_id));
         (is_known && !has_foreign_replica).then_some(node_id)
     }
 
@@ -361,17 +350,17 @@ impl KnownIds<'_> {
     ///
     /// A server log can be shared, or be older than the last format. If it names broker processes, only the one that is
     /// registered in the metadata counts. Otherwise all traces must agree.
-    fn proved_trace(&self, node_id: i32) -> Option<&ClusterIdTrace> {
+    fn trusted_trace(&self, node_id: i32) -> Option<&ClusterIdTrace> {
         if self.traces.iter().any(|trace| trace.incarnation.is_some()) {
             let registered = self.facts.image.as_ref()?.broker(node_id)?.incarnation_id.to_string();
             return self.traces.iter().find(|trace| trace.incarnation.as_ref() == Some(&registered));
         }
-        agreed(self.traces.iter().map(|trace| &trace.cluster_id))?;
+        common_value(self.traces.iter().map(|trace| &trace.cluster_id))?;
         self.traces.first()
     }
 
-    /// Returns the id by which a dynamic quorum knows this voter's metadata log dir, or else the broker's id of the
-    /// dir.
+    /// Returns the directory id of `dir`: from the voters of a dynamic quorum, or else from the broker's registration.
+    /// `others` has the files of the other log dirs, whose ids are taken.
     fn directory_id(&self, dir: &LogDirFacts, node_id: i32, others: &[MetaProperties]) -> Option<Uuid> {
         if self.facts.config.metadata_dir.as_ref() == Some(&dir.path)
             && let LogContents::Inspected(log) = &self.metadata.contents
@@ -393,12 +382,10 @@ fn registered_directory_id(
     others: &[MetaProperties],
 ) -> Option<Uuid> {
     let image = facts.image.as_ref()?;
-    let taken = |id: &Uuid| others.iter().any(|meta| meta.directory_id == Some(*id));
+    let is_taken = |id: &Uuid| others.iter().any(|meta| meta.directory_id == Some(*id));
     let mut votes: BTreeMap<Uuid, u64> = BTreeMap::new();
     for log in dir.logs() {
-        let DirName::Normal(partition) = &log.parsed else {
-            continue;
-        };
+        let Some(partition) = log.current_partition() else { continue };
         if let Some(id) = image.partition(partition).and_then(|state| state.directory_of(node_id)) {
             *votes.entry(id).or_default() += 1;
         }
@@ -406,13 +393,13 @@ fn registered_directory_id(
     let registered: Vec<Uuid> = image.broker(node_id).map_or_default(|broker| broker.log_dirs.clone());
     let assigned = votes.into_iter().max_by_key(|(_, votes)| *votes);
     if let Some((id, _)) = assigned
-        && !taken(&id)
+        && !is_taken(&id)
         && registered.contains(&id)
     {
         return Some(id);
     }
     // Another dir that has lost its file could be the owner of the remaining id.
-    let is_rival = |other: &LogDirFacts| other.logs().next().is_some() && !has_cluster_id(other);
-    let has_rival = facts.dirs.iter().any(|other| other.path != dir.path && is_rival(other));
-    if has_rival { None } else { agreed(registered.into_iter().filter(|id| !taken(id))) }
+    let has_lost_its_id = |other: &LogDirFacts| other.logs().next().is_some() && !has_cluster_id(other);
+    let is_ambiguous = facts.dirs.iter().any(|other| other.path != dir.path && has_lost_its_id(other));
+    if is_ambiguous { None } else { common_value(registered.into_iter().filter(|id| !is_taken(id))) }
 }

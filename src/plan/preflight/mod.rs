@@ -34,22 +34,27 @@ pub(crate) use facts::{
     LockFacts, LogDirFacts, LogDirVolume, MetadataStore, OwnerAndMode, PartitionFacts, PortFacts, ResourceLimit,
     SmallFile, StartupFacts, StartupUser, VolumeBacking,
 };
-pub(crate) use failed_disk::{BrokerView, advise_evacuated_in, check_failed, evacuated, failed_verdict};
-pub(crate) use fixes::{FixInputs, dir_plan, plan_fixes, stamp};
-pub(crate) use identity::{ClusterIdTrace, agreed, lacks_cluster_id};
-pub(crate) use metadata_log::{
-    Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataDiagnosis, MetadataLogFacts, MetadataStartup,
-    QuorumConfig, QuorumRole, Traces, diagnose,
+pub(crate) use failed_disk::{
+    BrokerView, evacuations_in_progress, failed_dir_problems, failed_dir_verdict, use_broker_paths_in_advice,
 };
-pub(crate) use names::duplicates;
+pub(crate) use fixes::{FixInputs, dir_plan, plan_fixes, stamp};
+pub(crate) use identity::{ClusterIdTrace, common_value, lacks_cluster_id};
+pub(crate) use metadata_log::{
+    Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataDiagnosis, MetadataEvidence, MetadataLogFacts,
+    MetadataStartup, QuorumConfig, QuorumRole, diagnose,
+};
+pub(crate) use names::find_duplicates;
 pub(crate) use partitions::is_index_lost;
 pub(crate) use problem::{Fix, Problem, ProblemKind, StartupEffect};
 pub(crate) use rules::{check_startup, metadata_log_problems, startup_obstacles};
 pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
-pub(crate) use space::{SpaceNeed, freed_threshold, is_exhausted, log_need, missing_inodes, most_needed};
+pub(crate) use space::{
+    SpaceNeed, bytes_needed_by_log, freed_threshold, is_exhausted, max_startup_need, missing_inodes,
+};
 pub(crate) use startup_time::{ASSUMED_RATES, DirReads, StartupRates, dir_reads, estimate_startup_time};
 pub(crate) use stop::{
-    Grace, StopFacts, crash_cost, min_isr_of, stop_problem, stop_risks, unknown_isr, without_metadata,
+    StopFacts, StopTimeout, crash_scan_bytes, min_isr_of, missing_metadata_warning, stop_problem, stop_risks,
+    unknown_isr_warning,
 };
 pub(crate) use stop_verdict::{StopObjection, StopReport, StopVerdict, judge_stop};
 pub(crate) use stray::{MISSING_ID_IS_STRAY, PartitionHistory};

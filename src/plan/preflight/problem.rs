@@ -30,6 +30,7 @@ pub(crate) enum StartupEffect {
     DirOffline,
     /// The process exits before or while it loads the logs.
     Exits,
+    // Kafka 4 meets an I/O error during recovery, and truncates the segments that it was recovering.
     EmptiesSegments,
 }
 
@@ -139,7 +140,7 @@ pub(crate) struct Problem {
 }
 
 impl Problem {
-    /// Returns a host-level problem with the default severity of `at_startup`.
+    /// Returns a host-level problem with the default severity of `at_startup`. Its kind is set later.
     pub(crate) fn new(code: FindingCode, at_startup: StartupEffect, text: impl Into<String>) -> Self {
         Self {
             kind: ProblemKind::Other(""),
@@ -201,7 +202,6 @@ impl Problem {
         self
     }
 
-    /// Overrides the default severity.
     #[must_use]
     pub(crate) fn severity(mut self, severity: Severity) -> Self {
         self.finding.severity = severity;
@@ -215,6 +215,7 @@ impl Problem {
         self
     }
 
+    /// Sets the text that tells the operator what to do next.
     #[must_use]
     pub(crate) fn next(mut self, next: impl Into<String>) -> Self {
         self.finding = self.finding.next(next);
@@ -228,7 +229,7 @@ impl Problem {
     }
 
     /// Wraps the finding of a scan. Without a log dir, it is about the host.
-    pub(crate) fn of_finding(finding: &Finding, log_dir: Option<&Path>) -> Self {
+    pub(crate) fn from_finding(finding: &Finding, log_dir: Option<&Path>) -> Self {
         let at_startup =
             if finding.severity == Severity::Fatal { StartupEffect::Exits } else { StartupEffect::Nothing };
         let problem = Self::new(finding.code, at_startup, "");
@@ -237,13 +238,13 @@ impl Problem {
 }
 
 /// Returns the effect of a failure of `dir`: Kafka exits, or continues without the dir.
-pub(super) fn offline(facts: &StartupFacts, dir: &Path) -> StartupEffect {
+pub(super) fn dir_failure_effect(facts: &StartupFacts, dir: &Path) -> StartupEffect {
     if facts.exits_on_failure_of(dir) { StartupEffect::Exits } else { StartupEffect::DirOffline }
 }
 
 /// Returns the problem of a file that Kafka cannot read, which makes its log dir `dir` fail.
-pub(super) fn unreadable(facts: &StartupFacts, dir: &Path, error: &FileError) -> Problem {
-    let at_startup = offline(facts, dir);
+pub(super) fn unreadable_problem(facts: &StartupFacts, dir: &Path, error: &FileError) -> Problem {
+    let at_startup = dir_failure_effect(facts, dir);
     let text = format!("{error}. {}.", effect_text(at_startup));
     Problem::new(FindingCode::Unreadable, at_startup, text).caused_by(Some(error)).dir(dir)
 }

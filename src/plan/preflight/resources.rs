@@ -4,7 +4,7 @@
 //! ports, and to reach the controllers.
 
 use super::facts::StartupFacts;
-use super::problem::{Problem, StartupEffect, effect_text, offline};
+use super::problem::{Problem, StartupEffect, dir_failure_effect, effect_text};
 use crate::log::{FindingCode, Severity};
 
 /// The files and sockets that a broker opens in addition to segments and client connections.
@@ -17,46 +17,48 @@ const OTHER_MAPS: u64 = 500;
 const NODE_HEAP: u64 = 32_000_000;
 const LOG_HEAP: u64 = 17_000;
 const SEGMENT_HEAP: u64 = 2_200;
+const OUT_OF_HEAP: &str = "OutOfMemoryError: Java heap space";
 
-struct Counts {
+struct LogCounts {
     logs: u64,
     segments: u64,
     /// The segments whose indexes are mapped at startup: each active segment, and those that are scanned.
-    mapped: u64,
-    unclean: bool,
+    mapped_segments: u64,
+    needs_recovery: bool,
 }
 
-fn counts(facts: &StartupFacts) -> Counts {
-    let mut counts = Counts { logs: 0, segments: 0, mapped: 0, unclean: false };
+fn count_logs(facts: &StartupFacts) -> LogCounts {
+    let mut counts = LogCounts { logs: 0, segments: 0, mapped_segments: 0, needs_recovery: false };
     for dir in &facts.dirs {
         for log in dir.logs() {
             let segments = log.segments().len() as u64;
             counts.logs += 1;
             counts.segments += segments;
-            counts.mapped += if dir.is_clean() { segments.min(1) } else { log.scanned().len() as u64 };
+            counts.mapped_segments +=
+                if dir.is_clean() { segments.min(1) } else { log.segments_to_scan().len() as u64 };
         }
-        counts.unclean |= !dir.is_clean() && dir.logs().next().is_some();
+        counts.needs_recovery |= !dir.is_clean() && dir.logs().next().is_some();
     }
     counts
 }
 
 /// Checks the open files limit. Kafka keeps one file open per segment.
-pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
-    let Some(limit) = &facts.host.open_files else {
-        return Vec::new();
-    };
-    let counts = counts(facts);
+pub(super) fn check_open_files(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(limit) = &facts.host.open_files else { return Vec::new() };
+    let counts = count_logs(facts);
     let needed = counts.segments + OTHER_FILES;
-    let wanted = (needed * 2).max(100_000);
+    // Kafka's documentation suggests at least 100,000.
+    let suggested = (needed * 2).max(100_000);
     let next = format!(
-        "Set LimitNOFILE={wanted} in the broker's unit (systemctl edit), or run ulimit -n \
-         {wanted} in the shell that starts it."
+        "Set LimitNOFILE={suggested} in the broker's unit (systemctl edit), or run ulimit -n \
+         {suggested} in the shell that starts it."
     );
     let (at_startup, text) = if limit.value < needed {
+        // Running out of files is an I/O error. It fails a log dir, but from 4.0 on a recovery empties the segment.
         let dir = facts.dirs.iter().find(|dir| dir.has_logs);
         let at_startup = match dir {
-            Some(_) if facts.empties_on_io_error() && counts.unclean => StartupEffect::EmptiesSegments,
-            Some(dir) => offline(facts, &dir.path),
+            Some(_) if facts.empties_on_io_error() && counts.needs_recovery => StartupEffect::EmptiesSegments,
+            Some(dir) => dir_failure_effect(facts, &dir.path),
             None => return Vec::new(),
         };
         let text = format!(
@@ -81,28 +83,26 @@ pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 /// Checks `vm.max_map_count`. Each segment whose indexes are in use needs two maps.
-pub(super) fn map_count(facts: &StartupFacts) -> Vec<Problem> {
-    let Some(limit) = facts.host.map_count else {
-        return Vec::new();
-    };
-    let counts = counts(facts);
-    let at_startup = counts.mapped * 2 + OTHER_MAPS;
-    let later = counts.segments * 2 + OTHER_MAPS;
+pub(super) fn check_map_count(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(limit) = facts.host.map_count else { return Vec::new() };
+    let counts = count_logs(facts);
+    let maps_at_startup = counts.mapped_segments * 2 + OTHER_MAPS;
+    let all_maps = counts.segments * 2 + OTHER_MAPS;
     let next = format!(
         "Run: sysctl -w vm.max_map_count={0}; echo vm.max_map_count={0} > \
          /etc/sysctl.d/90-kafka.conf",
-        (later * 2).max(262_144)
+        (all_maps * 2).max(262_144)
     );
-    let problem = if limit < at_startup {
+    let problem = if limit < maps_at_startup {
         let text = format!(
-            "Startup maps about {at_startup} files (indexes of {} segments), but vm.max_map_count is {limit}. \
+            "Startup maps about {maps_at_startup} files (indexes of {} segments), but vm.max_map_count is {limit}. \
              Loading will slow down and end in OutOfMemoryError: Map failed.",
-            counts.mapped
+            counts.mapped_segments
         );
         Problem::new(FindingCode::MapCountLimit, StartupEffect::Exits, text)
-    } else if limit < later {
+    } else if limit < all_maps {
         let text = format!(
-            "The indexes of {} segments need {later} maps once all are read, but vm.max_map_count is {limit}. \
+            "The indexes of {} segments need {all_maps} maps once all are read, but vm.max_map_count is {limit}. \
              The broker will start and later fail with OutOfMemoryError: Map failed.",
             counts.segments
         );
@@ -114,22 +114,19 @@ pub(super) fn map_count(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 /// Checks the heap against the logs, the segments and the buffer that the log cleaner allocates after recovery.
-pub(super) fn heap(facts: &StartupFacts) -> Vec<Problem> {
-    let Some(limit) = &facts.host.heap else {
-        return Vec::new();
-    };
-    let counts = counts(facts);
+pub(super) fn check_heap(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(limit) = &facts.host.heap else { return Vec::new() };
+    let counts = count_logs(facts);
     let buffer = facts.config.dedupe_buffer.unwrap_or(0);
-    let more = counts.segments.saturating_sub(counts.logs);
-    let logs = counts.logs * LOG_HEAP + more * SEGMENT_HEAP;
-    let needed = NODE_HEAP + logs + buffer;
+    let further_segments = counts.segments.saturating_sub(counts.logs);
+    let needed = NODE_HEAP + counts.logs * LOG_HEAP + further_segments * SEGMENT_HEAP + buffer;
     let mib = |bytes: u64| bytes.div_ceil(1 << 20);
-    let wanted = (needed * 2).div_ceil(1 << 30).max(1);
+    let suggested_gib = (needed * 2).div_ceil(1 << 30).max(1);
     let next = format!(
-        "Set KAFKA_HEAP_OPTS=\"-Xmx{wanted}g -Xms{wanted}g\" in the broker's environment. In a \
+        "Set KAFKA_HEAP_OPTS=\"-Xmx{suggested_gib}g -Xms{suggested_gib}g\" in the broker's environment. In a \
          container, raise the memory limit too."
     );
-    let what = format!(
+    let summary = format!(
         "Startup needs about {} MiB of heap ({} partitions, {} segments, and one block of {} MiB \
          for the log cleaner after recovery). The broker has {} MiB ({})",
         mib(needed),
@@ -139,16 +136,13 @@ pub(super) fn heap(facts: &StartupFacts) -> Vec<Problem> {
         mib(limit.value),
         limit.source
     );
-    // The old generation is two thirds of the heap, and young collections need space too: a 208 MiB heap did not hold
-    // 165 MiB.
+    // Less than 1.5 times the need gets a warning, because long-lived objects must fit into the old generation, which
+    // is two thirds of the heap. In a test, a 208 MiB heap did not hold 165 MiB.
     let problem = if limit.value < needed {
-        let text = format!("{what}. Startup will fail with OutOfMemoryError: Java heap space.");
+        let text = format!("{summary}. Startup will fail with {OUT_OF_HEAP}.");
         Problem::new(FindingCode::HeapLimit, StartupEffect::Exits, text)
     } else if limit.value < needed + needed / 2 {
-        let text = format!(
-            "{what}. Not all of that is available, so startup may fail with OutOfMemoryError: \
-             Java heap space."
-        );
+        let text = format!("{summary}. Not all of that is available, so startup may fail with {OUT_OF_HEAP}.");
         Problem::new(FindingCode::HeapLimit, StartupEffect::Exits, text).severity(Severity::Warning)
     } else {
         return Vec::new();
@@ -156,62 +150,59 @@ pub(super) fn heap(facts: &StartupFacts) -> Vec<Problem> {
     vec![problem.next(next)]
 }
 
-/// Reports each port that cannot be bound now.
-pub(super) fn ports(facts: &StartupFacts) -> Vec<Problem> {
-    let refused = facts.config.ports.iter();
-    refused
-        .filter_map(|port| Some((port, port.refused.as_ref()?)))
-        .map(|(port, cause)| {
-            let when = if port.is_controller {
-                "Kafka will exit before it loads any partition"
-            } else {
-                "Kafka binds listeners last, so it will exit only after the whole recovery"
-            };
-            let text = format!("{} cannot be bound ({cause}). {when}.", port.listener);
-            let number = port.listener.rsplit(':').next().unwrap_or("PORT");
-            Problem::new(FindingCode::PortInUse, StartupEffect::Exits, text)
-                .next(format!("Find the process that uses the port: ss -ltnp 'sport = :{number}'"))
-        })
-        .collect()
+pub(super) fn check_ports(facts: &StartupFacts) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for port in &facts.config.ports {
+        let Some(cause) = &port.bind_error else { continue };
+        let when = if port.is_controller {
+            "Kafka will exit before it loads any partition"
+        } else {
+            "Kafka binds listeners last, so it will exit only after the whole recovery"
+        };
+        let text = format!("{} cannot be bound ({cause}). {when}.", port.listener);
+        let number = port.listener.rsplit(':').next().unwrap_or("PORT");
+        let next = format!("Find the process that uses the port: ss -ltnp 'sport = :{number}'");
+        problems.push(Problem::new(FindingCode::PortInUse, StartupEffect::Exits, text).next(next));
+    }
+    problems
 }
 
 /// Reports unreachable controllers. Without a controller leader, Kafka loads no log.
-pub(super) fn controllers(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_controllers(facts: &StartupFacts) -> Vec<Problem> {
     let all = &facts.config.controllers;
-    let unreachable: Vec<_> = all.iter().filter_map(|of| Some((of, of.refused.as_ref()?))).collect();
-    let Some(((first, cause), rest)) = unreachable.split_first() else {
-        return Vec::new();
-    };
+    let unreachable: Vec<_> =
+        all.iter().filter_map(|controller| Some((controller, controller.connect_error.as_ref()?))).collect();
+    let Some(((first, cause), rest)) = unreachable.split_first() else { return Vec::new() };
     let more = match rest.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
     let reachable = all.len() - unreachable.len();
-    let what = format!(
+    let summary = format!(
         "{} of the {} controllers in {} cannot be reached: {} ({cause}){more}",
         unreachable.len(),
         all.len(),
         first.key,
         first.address
     );
-    let is_controller = all.iter().any(|of| of.is_self);
+    let is_controller = all.iter().any(|controller| controller.is_self);
     // Bootstrap servers may be a subset of the voters, so one is enough. A voter list needs a majority.
     let is_enough = match first.key {
         "controller.quorum.voters" => reachable * 2 > all.len(),
         _ => reachable > 0,
     };
     let problem = if is_enough {
-        let text = format!("{what}. The others are enough to elect a leader.");
+        let text = format!("{summary}. The others are enough to elect a leader.");
         Problem::warning(FindingCode::ControllerAway, text)
     } else if is_controller {
         let text = format!(
-            "{what}. No leader is elected and no partition is loaded until a majority is up, so \
+            "{summary}. No leader is elected and no partition is loaded until a majority is up, so \
              start them together."
         );
         Problem::new(FindingCode::ControllerAway, StartupEffect::TakesLonger, text)
     } else {
         let text = format!(
-            "{what}. Without a controller leader, Kafka loads no partition and exits after 60 s \
+            "{summary}. Without a controller leader, Kafka loads no partition and exits after 60 s \
              (initial.broker.registration.timeout.ms)."
         );
         Problem::new(FindingCode::ControllerAway, StartupEffect::Exits, text)
@@ -237,7 +228,7 @@ mod tests {
         let reported = |is_clean, limit| {
             let mut facts = ten_logs(is_clean);
             facts.host.map_count = Some(limit);
-            let found = map_count(&facts).into_iter().next();
+            let found = check_map_count(&facts).into_iter().next();
             found.map(|problem| (problem.at_startup, problem.finding.text))
         };
         // 10 logs, 2 segments each, 2 maps a segment, 500 of Java.
@@ -251,7 +242,7 @@ mod tests {
         // After a clean shutdown, only the active segments are mapped.
         assert_eq!(reported(true, 519).unwrap().0, StartupEffect::Exits);
         assert_eq!(reported(true, 520).unwrap().0, StartupEffect::FailsLater);
-        assert_eq!(map_count(&ten_logs(false)), [], "the limit is not known");
+        assert_eq!(check_map_count(&ten_logs(false)), [], "the limit is not known");
     }
 
     #[test]
@@ -259,7 +250,7 @@ mod tests {
         let reported = |limit| {
             let mut facts = ten_logs(false);
             facts.host.open_files = Some(ResourceLimit { value: limit, source: "the unit".to_owned() });
-            let found = open_files(&facts).into_iter().next();
+            let found = check_open_files(&facts).into_iter().next();
             found.map(|problem| problem.at_startup)
         };
         assert_eq!(reported(189), Some(StartupEffect::EmptiesSegments));
@@ -273,7 +264,7 @@ mod tests {
             let mut facts = ten_logs(false);
             facts.host.heap = Some(ResourceLimit { value: limit, source: "the unit".to_owned() });
             facts.config.dedupe_buffer = buffer;
-            let found = heap(&facts).into_iter().next();
+            let found = check_heap(&facts).into_iter().next();
             found.map(|problem| (problem.at_startup, problem.finding.severity))
         };
         // 32 MB, 10 logs, 30 more segments.
@@ -296,10 +287,10 @@ mod tests {
                 address: "c:9093".to_owned(),
                 key,
                 is_self: *is_self,
-                refused: (!is_there).then(|| "refused".to_owned()),
+                connect_error: (!is_there).then(|| "refused".to_owned()),
             })
             .collect();
-        let found = controllers(&facts).into_iter().next();
+        let found = check_controllers(&facts).into_iter().next();
         found.map(|problem| (problem.at_startup, problem.finding.severity))
     }
 

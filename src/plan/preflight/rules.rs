@@ -7,14 +7,13 @@ use std::path::PathBuf;
 
 use super::identity::{self, ClusterIdTrace, KnownIds};
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
-use super::problem::Problem;
+use super::problem::{Problem, ProblemKind};
 use super::{
-    ConfigFacts, HostFacts, LogDirFacts, StartupFacts, StartupUser, access, checkpoints, failed_disk, names,
+    ConfigFacts, HostFacts, LogDirFacts, SpaceNeed, StartupFacts, StartupUser, access, checkpoints, failed_disk, names,
     partitions, resources, space, volumes,
 };
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::preflight::{ProblemKind, SpaceNeed};
 use crate::terms::{KafkaVersion, Order, Timestamp};
 
 /// Returns the problems of the metadata log alone, the worst first.
@@ -24,46 +23,48 @@ pub(crate) fn metadata_log_problems(facts: &StartupFacts, metadata: &MetadataLog
     problems
 }
 
-/// Returns the problems of all rules, worst first. Ties keep the order of the rules. `needs` has the space that each
-/// volume needs for the startup and the followers' catch-up.
+/// Returns the problems of all rules, worst first. Ties keep the order of the rules.
+/// `space_needs` has what each volume needs for the startup and the followers' catch-up.
 pub(crate) fn check_startup(
     facts: &StartupFacts,
     metadata: &MetadataLogFacts,
-    needs: &[SpaceNeed],
-    traces: &[ClusterIdTrace],
+    space_needs: &[SpaceNeed],
+    cluster_id_traces: &[ClusterIdTrace],
 ) -> Vec<Problem> {
     use ProblemKind::{Blocks, Evacuation, Other, UnfinishedCompaction};
-    let checked = check_metadata_log(facts, metadata);
+    let metadata_check = check_metadata_log(facts, metadata);
+    let known_ids = KnownIds { facts, metadata, traces: cluster_id_traces };
+    // The names are values of the JSON output.
     let by_rule = [
-        (Evacuation, failed_disk::evacuation(facts)),
-        (UnfinishedCompaction, names::compaction_guards(facts)),
-        (Other("inodes"), space::inodes(facts)),
-        (Blocks, needs.iter().filter_map(|need| need.problem(facts)).collect()),
-        (Other("owner"), access::owner(facts)),
-        (Other("open_files"), resources::open_files(facts)),
-        (Other("map_count"), resources::map_count(facts)),
-        (Other("heap"), resources::heap(facts)),
-        (Other("not_a_file"), names::not_a_file(facts)),
-        (Other("lock"), volumes::lock(facts)),
-        (Other("mounts"), volumes::mounts(facts)),
-        (Other("log_dir"), volumes::log_dir(facts)),
-        (Other("read_only"), volumes::read_only(facts)),
-        (Other("meta_properties"), identity::meta_properties(&KnownIds { facts, metadata, traces })),
-        (Other("ids"), identity::ids(facts)),
-        (Other("metadata_log"), checked.problems),
-        (Other("dir_names"), names::dir_names(facts)),
-        (Other("file_names"), names::file_names(facts)),
-        (Other("twice"), names::duplicate_partitions(facts)),
-        (Other("leader_epochs"), checkpoints::leader_epochs(facts)),
-        (Other("partition_metadata"), partitions::partition_metadata(facts)),
-        (Other("segments"), partitions::segments(facts)),
-        (Other("checkpoints"), checkpoints::checkpoints(facts)),
-        (Other("ports"), resources::ports(facts)),
-        (Other("controllers"), resources::controllers(facts)),
-        (Other("stray"), checked.strays),
-        (Other("indexes"), partitions::indexes(facts)),
-        (Other("leftovers"), partitions::leftovers(facts)),
-        (Other("volumes"), volumes::advice(facts)),
+        (Evacuation, failed_disk::check_evacuations(facts)),
+        (UnfinishedCompaction, names::check_compaction_guards(facts)),
+        (Other("inodes"), space::check_inodes(facts)),
+        (Blocks, space_needs.iter().filter_map(|need| need.problem(facts)).collect()),
+        (Other("owner"), access::check_permissions(facts)),
+        (Other("open_files"), resources::check_open_files(facts)),
+        (Other("map_count"), resources::check_map_count(facts)),
+        (Other("heap"), resources::check_heap(facts)),
+        (Other("not_a_file"), names::check_file_types(facts)),
+        (Other("lock"), volumes::check_locks(facts)),
+        (Other("mounts"), volumes::check_mounts(facts)),
+        (Other("log_dir"), volumes::check_log_dirs(facts)),
+        (Other("read_only"), volumes::check_read_only(facts)),
+        (Other("meta_properties"), identity::check_meta_properties(&known_ids)),
+        (Other("ids"), identity::check_ids(facts)),
+        (Other("metadata_log"), metadata_check.problems),
+        (Other("dir_names"), names::check_dir_names(facts)),
+        (Other("file_names"), names::check_file_names(facts)),
+        (Other("twice"), names::check_duplicates(facts)),
+        (Other("leader_epochs"), checkpoints::check_epoch_checkpoints(facts)),
+        (Other("partition_metadata"), partitions::check_partition_metadata(facts)),
+        (Other("segments"), partitions::check_segments(facts)),
+        (Other("checkpoints"), checkpoints::check_offset_checkpoints(facts)),
+        (Other("ports"), resources::check_ports(facts)),
+        (Other("controllers"), resources::check_controllers(facts)),
+        (Other("stray"), metadata_check.strays),
+        (Other("indexes"), partitions::check_indexes(facts)),
+        (Other("leftovers"), partitions::check_stale_files(facts)),
+        (Other("volumes"), volumes::check_mount_options(facts)),
     ];
     let mut problems = Vec::new();
     for (kind, found) in by_rule {
@@ -85,24 +86,25 @@ pub(crate) fn startup_obstacles(
     let facts =
         StartupFacts { version, now: Timestamp::NONE, config, user, host: HostFacts::default(), dirs, image: None };
     let mut obstacles = Vec::new();
-    for problems in [access::owner(&facts), space::inodes(&facts), space::blocks(&facts)] {
-        for dir in &facts.dirs {
-            let mut fatal = problems.iter().filter(|problem| {
-                problem.finding.severity == Severity::Fatal && problem.dir.as_ref() == Some(&dir.path)
-            });
-            let Some(first) = fatal.next() else { continue };
-            let others = match fatal.count() {
-                0 => String::new(),
-                more => format!(" The same holds for {}.", counted(more, "other partition")),
-            };
-            let file = match (&first.partition, &first.finding.file) {
-                (Some(partition), Some(file)) => Some(format!("{partition}/{file}")),
-                (_, file) => file.clone(),
-            };
-            let text = format!("{}{others}", first.finding.text);
-            obstacles
-                .push((dir.path.clone(), Finding { code: FindingCode::LogDir, file, text, ..first.finding.clone() }));
-        }
+    for problems in [access::check_permissions(&facts), space::check_inodes(&facts), space::check_blocks(&facts)] {
+        obstacles.extend(facts.dirs.iter().filter_map(|dir| Some((dir.path.clone(), fatal_finding(&problems, dir)?))));
     }
     obstacles
+}
+
+/// Sums up the fatal `problems` of `dir` in one finding: the first one, and the number of the others.
+fn fatal_finding(problems: &[Problem], dir: &LogDirFacts) -> Option<Finding> {
+    let in_dir = problems.iter().filter(|problem| problem.dir.as_ref() == Some(&dir.path));
+    let mut fatal = in_dir.filter(|problem| problem.finding.severity == Severity::Fatal);
+    let first = fatal.next()?;
+    let others = match fatal.count() {
+        0 => String::new(),
+        more => format!(" The same holds for {}.", counted(more, "other partition")),
+    };
+    let file = match (&first.partition, &first.finding.file) {
+        (Some(partition), Some(file)) => Some(format!("{partition}/{file}")),
+        (_, file) => file.clone(),
+    };
+    let text = format!("{}{others}", first.finding.text);
+    Some(Finding { code: FindingCode::LogDir, file, text, ..first.finding.clone() })
 }

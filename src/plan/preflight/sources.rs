@@ -67,7 +67,6 @@ impl SourceState {
     }
 }
 
-/// Returns the entry for a check that did not run.
 pub(crate) fn not_checked(text: impl Into<String>) -> Problem {
     Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text)
 }
@@ -82,7 +81,6 @@ pub(crate) struct CheckSources {
 }
 
 impl CheckSources {
-    /// Marks all of `sources` as read.
     pub(crate) fn read(sources: &[CheckSource]) -> Self {
         Self { states: sources.iter().map(|source| (*source, SourceState::Read)).collect(), ..Self::default() }
     }
@@ -92,8 +90,7 @@ impl CheckSources {
         self
     }
 
-    /// Returns one problem for each of the `needed` sources that is missing.
-    pub(crate) fn missing(&self, needed: &[CheckSource]) -> Vec<Problem> {
+    pub(crate) fn missing_problems(&self, needed: &[CheckSource]) -> Vec<Problem> {
         let problem = |source: &CheckSource| match self.states.get(source) {
             Some(SourceState::Read | SourceState::OutOfReach) => None,
             Some(SourceState::Missing(problem)) => Some(Problem::clone(problem)),

@@ -26,16 +26,17 @@ impl DirReads {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct StartupRates {
     /// The bytes per second of one warmed-up thread.
-    pub thread: f64,
+    pub thread_rate: f64,
     /// The bytes per second of one log dir's disk.
-    pub disk: f64,
+    pub disk_rate: f64,
     /// The fixed cost of a log in seconds: opening it, and three syncs.
-    pub per_log: f64,
+    pub seconds_per_log: f64,
 }
 
 /// The default rates. Real brokers reached 1.4 to 1.8 GB/s per thread, and took 10 ms plus three syncs per log. The
 /// disk rate is a guess.
-pub(crate) const ASSUMED_RATES: StartupRates = StartupRates { thread: 1.4e9, disk: 400e6, per_log: 0.02 };
+pub(crate) const ASSUMED_RATES: StartupRates =
+    StartupRates { thread_rate: 1.4e9, disk_rate: 400e6, seconds_per_log: 0.02 };
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct StartupTime {
@@ -44,33 +45,33 @@ pub(crate) struct StartupTime {
     pub slowest: Option<PathBuf>,
 }
 
-/// Returns the data that startup scans in each dir: everything from the recovery points in `unclean` dirs, and nothing
-/// in the others.
-pub(crate) fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
-    let of_log = |log: &PartitionFacts| (log.dir_name.clone(), log.scanned().iter().map(|segment| segment.bytes).sum());
-    let of_dir = |dir: &LogDirFacts| DirReads {
+/// Returns the data that startup scans in each dir: everything from the recovery points if the dir `is_unclean`,
+/// and otherwise nothing.
+pub(crate) fn dir_reads(facts: &StartupFacts, is_unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
+    let scanned_log =
+        |log: &PartitionFacts| (log.dir_name.clone(), log.segments_to_scan().iter().map(|segment| segment.bytes).sum());
+    let reads_of_dir = |dir: &LogDirFacts| DirReads {
         dir: dir.path.clone(),
-        logs: if unclean(dir) { dir.logs().map(of_log).collect() } else { Vec::new() },
+        logs: if is_unclean(dir) { dir.logs().map(scanned_log).collect() } else { Vec::new() },
     };
-    facts.dirs.iter().filter(|dir| dir.has_logs).map(of_dir).collect()
+    facts.dirs.iter().filter(|dir| dir.has_logs).map(reads_of_dir).collect()
 }
 
 /// Estimates the startup time with `threads` per log dir. Each idle thread takes the next log, and the disk rate caps
 /// the throughput.
+#[expect(clippy::cast_precision_loss, reason = "an estimate")]
 pub(crate) fn estimate_startup_time(dirs: &[DirReads], threads: usize, rates: StartupRates) -> StartupTime {
     let mut time = StartupTime { seconds: 0.0, slowest: None };
     for dir in dirs {
-        let mut busy = vec![0.0_f64; threads.max(1)];
+        let mut thread_seconds = vec![0.0_f64; threads.max(1)];
         for (_, bytes) in &dir.logs {
-            #[expect(clippy::cast_precision_loss, reason = "an estimate")]
-            let cost = *bytes as f64 / rates.thread + rates.per_log;
-            if let Some(free) = busy.iter_mut().min_by(|a, b| a.total_cmp(b)) {
-                *free += cost;
+            let log_seconds = *bytes as f64 / rates.thread_rate + rates.seconds_per_log;
+            if let Some(first_idle) = thread_seconds.iter_mut().min_by(|a, b| a.total_cmp(b)) {
+                *first_idle += log_seconds;
             }
         }
-        #[expect(clippy::cast_precision_loss, reason = "an estimate")]
-        let disk = dir.bytes() as f64 / rates.disk;
-        let seconds = busy.into_iter().fold(disk, f64::max);
+        let disk_seconds = dir.bytes() as f64 / rates.disk_rate;
+        let seconds = thread_seconds.into_iter().fold(disk_seconds, f64::max);
         if seconds > time.seconds || time.slowest.is_none() {
             time.seconds = seconds.max(time.seconds);
             time.slowest = Some(dir.dir.clone());
@@ -94,7 +95,7 @@ mod tests {
 
     #[test]
     fn threads_help_until_the_largest_log_or_the_disk_is_the_limit() {
-        let rates = StartupRates { thread: 1e9, disk: 4e9, per_log: 0.0 };
+        let rates = StartupRates { thread_rate: 1e9, disk_rate: 4e9, seconds_per_log: 0.0 };
         let dirs = [dir("/a", &[GB; 8]), dir("/b", &[GB])];
         for (threads, wanted) in [(1, 8.0), (2, 4.0), (4, 2.0), (8, 2.0)] {
             // 8 GB at 4 GB/s take 2 s, whatever the threads.

@@ -1,4 +1,5 @@
-//! Checks whether a broker can be stopped safely, and estimates the cost of a crash.
+//! Finds the risks of stopping a broker, for `stop_verdict.rs` to judge: a kill before the shutdown has finished, and
+//! topics that depend on this broker's replicas. It also estimates the startup time after a crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +15,7 @@ use crate::terms::{KafkaVersion, Order, Timestamp};
 
 /// The time that a shutdown may take before the broker is killed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Grace {
+pub(crate) enum StopTimeout {
     /// The broker is killed after this timeout, which `source` sets.
     Seconds { seconds: u64, source: String },
     /// No timeout is known. The text explains why.
@@ -23,7 +24,7 @@ pub(crate) enum Grace {
     Container,
 }
 
-impl Default for Grace {
+impl Default for StopTimeout {
     fn default() -> Self {
         Self::Unlimited("no stop timeout is known".to_owned())
     }
@@ -32,7 +33,7 @@ impl Default for Grace {
 /// How the broker will be stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct StopFacts {
-    pub grace: Grace,
+    pub grace: StopTimeout,
     /// The stop signal and where it is set, if the unit does not use SIGTERM.
     pub signal: Option<(String, String)>,
     /// `controlled.shutdown.enable`, where it is set.
@@ -44,7 +45,7 @@ pub(crate) struct StopFacts {
     /// The host's unwritten page cache in bytes (`Dirty` in `/proc/meminfo`).
     pub dirty_bytes: Option<u64>,
     /// Whether the broker is running. Only then is the cost of a crash reported.
-    pub runs: bool,
+    pub is_running: bool,
 }
 
 /// Returns the shutdown time per log in ms, for closing, a snapshot and checkpoints. Measured with thousands of small
@@ -54,41 +55,41 @@ fn per_log_ms(version: KafkaVersion) -> u64 {
 }
 
 /// The fixed part of a shutdown in seconds: leader handoff and closing the network.
-const FIXED_S: u64 = 5;
+const FIXED_SHUTDOWN_S: u64 = 5;
 /// The assumed rate at which dirty pages are flushed, in bytes per second.
 const FLUSH_RATE: u64 = 100_000_000;
 /// How long a KRaft broker waits for the controller at shutdown, in seconds.
 const CONTROLLED_SHUTDOWN_TIMEOUT_S: u64 = 300;
 
-/// Estimates the duration of a clean shutdown in seconds.
 pub(crate) fn stop_seconds(facts: &StartupFacts, stop: &StopFacts) -> u64 {
     let logs = facts.logs().count() as u64;
     let flush = stop.dirty_bytes.unwrap_or(0) / FLUSH_RATE;
-    FIXED_S + logs * per_log_ms(facts.version) / 1000 + flush
+    FIXED_SHUTDOWN_S + logs * per_log_ms(facts.version) / 1000 + flush
 }
 
 /// Returns the risks and costs that the facts show. A missing fact gives no problem here.
 pub(crate) fn stop_risks(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
-    let mut problems = grace(facts, stop);
-    problems.extend(controlled(facts, stop));
-    problems.extend(min_isr(facts, stop));
+    let mut problems = vec![check_timeout(facts, stop)];
+    problems.extend(check_signal(stop));
+    problems.extend(check_controlled_shutdown(facts, stop));
+    problems.extend(check_isrs(facts, stop));
+    // A crash would leave every log dir unclean.
     let reads = dir_reads(facts, |_| true);
-    problems.extend(stop.runs.then(|| crash(&reads)));
-    problems.extend(times(&reads));
+    problems.extend(stop.is_running.then(|| crash_cost_note(&reads)));
+    problems.extend(startup_times_note(&reads));
     problems
 }
 
 /// Returns a warning if `facts` do not show which replicas are in sync.
-pub(crate) fn without_metadata(facts: &StartupFacts) -> Option<Problem> {
+pub(crate) fn missing_metadata_warning(facts: &StartupFacts) -> Option<Problem> {
     if facts.image.is_some() && facts.config.node_id.is_some() {
         return None;
     }
     let why = if facts.config.is_kraft() { "this host has no readable metadata log" } else { "ZooKeeper was not read" };
-    Some(unknown_isr(why))
+    Some(unknown_isr_warning(why))
 }
 
-/// Returns the warning that the ISRs are unknown, for the reason `why`.
-pub(crate) fn unknown_isr(why: &str) -> Problem {
+pub(crate) fn unknown_isr_warning(why: &str) -> Problem {
     let text = format!("It is unknown whether other replicas are in sync: {why}.");
     let problem = stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text);
     problem.next("Check the cluster: kafka-topics.sh --describe --under-min-isr-partitions")
@@ -99,65 +100,62 @@ pub(crate) fn stop_problem(code: FindingCode, severity: Severity, text: impl Int
     Problem::new(code, StartupEffect::Nothing, text).severity(severity).kind(ProblemKind::Other("stop"))
 }
 
-/// Compares the estimated shutdown time with the timeout after which the broker is killed, and checks the stop signal.
-fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
+/// Compares the estimated shutdown time with the timeout after which the broker is killed.
+fn check_timeout(facts: &StartupFacts, stop: &StopFacts) -> Problem {
     let seconds = stop_seconds(facts, stop);
-    let logs = facts.logs().count() as u64;
-    let mut problems = Vec::new();
-    let wanted = (seconds * 3).max(CONTROLLED_SHUTDOWN_TIMEOUT_S);
-    let what = format!("A shutdown takes about {seconds} s ({}, including leader handoff)", counted(logs, "partition"));
+    let partitions = counted(facts.logs().count() as u64, "partition");
+    let estimate = format!("A shutdown takes about {seconds} s ({partitions}, including leader handoff)");
+    // The estimate is rough, so a timeout must be twice as long to pass, and a suggested one is three times as long.
+    let suggested = (seconds * 3).max(CONTROLLED_SHUTDOWN_TIMEOUT_S);
+    let problem = |severity: Severity, text: String| stop_problem(FindingCode::StopTooSlow, severity, text);
     match &stop.grace {
-        Grace::Seconds { seconds: grace, source } if *grace < seconds * 2 => {
+        StopTimeout::Seconds { seconds: timeout, source } if *timeout < seconds * 2 => {
             let text = format!(
-                "{what}, but the broker is killed after {grace} s ({source}). The next startup \
+                "{estimate}, but the broker is killed after {timeout} s ({source}). The next startup \
                  then scans everything above the recovery points."
             );
-            let severity = if *grace < seconds { Severity::Fatal } else { Severity::Warning };
-            problems.push(stop_problem(FindingCode::StopTooSlow, severity, text).next(format!(
-                "Raise the timeout: TimeoutStopSec={wanted} in the unit, docker stop -t \
-                     {wanted}, stopwaitsecs={wanted}, or terminationGracePeriodSeconds: {wanted}"
-            )));
+            let severity = if *timeout < seconds { Severity::Fatal } else { Severity::Warning };
+            problem(severity, text).next(format!(
+                "Raise the timeout: TimeoutStopSec={suggested} in the unit, docker stop -t \
+                 {suggested}, stopwaitsecs={suggested}, or terminationGracePeriodSeconds: {suggested}"
+            ))
         }
-        Grace::Seconds { seconds: grace, source } => {
-            let text = format!("{what}. The timeout is {grace} s ({source}).");
-            problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Routine, text));
+        StopTimeout::Seconds { seconds: timeout, source } => {
+            problem(Severity::Routine, format!("{estimate}. The timeout is {timeout} s ({source})."))
         }
-        Grace::Container => {
+        StopTimeout::Container => {
             let text = format!(
-                "{what}. The container's grace period is not visible from here. By default Docker \
+                "{estimate}. The container's grace period is not visible from here. By default Docker \
                  waits 10 s and Kubernetes 30 s."
             );
-            problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Warning, text).next(format!(
-                "Use docker stop -t {wanted} or terminationGracePeriodSeconds: {wanted}. Give \
-                     krescue the actual value with --grace SECONDS."
-            )));
+            problem(Severity::Warning, text).next(format!(
+                "Use docker stop -t {suggested} or terminationGracePeriodSeconds: {suggested}. Give \
+                 krescue the actual value with --grace SECONDS."
+            ))
         }
-        Grace::Unlimited(why) => {
-            let text = format!("{what}; {why}.");
-            problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Routine, text));
-        }
+        StopTimeout::Unlimited(why) => problem(Severity::Routine, format!("{estimate}; {why}.")),
     }
-    if let Some((signal, source)) = &stop.signal
-        && !["SIGTERM", "TERM", "SIGINT", "INT", "SIGHUP", "HUP"].contains(&signal.as_str())
-    {
-        let text = format!(
-            "{signal} ({source}) does not shut a broker down cleanly. The broker dies at once or ignores the signal."
-        );
-        let problem = stop_problem(FindingCode::StopTooSlow, Severity::Fatal, text);
-        problems.push(problem.next("Set KillSignal=SIGTERM in the unit."));
-    }
-    problems
 }
 
-fn controlled(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
+/// Reports a stop signal on which the JVM does not run Kafka's shutdown hook.
+fn check_signal(stop: &StopFacts) -> Option<Problem> {
+    let (signal, source) = stop.signal.as_ref()?;
+    if ["SIGTERM", "TERM", "SIGINT", "INT", "SIGHUP", "HUP"].contains(&signal.as_str()) {
+        return None;
+    }
+    let text = format!(
+        "{signal} ({source}) does not shut a broker down cleanly. The broker dies at once or ignores the signal."
+    );
+    Some(stop_problem(FindingCode::StopTooSlow, Severity::Fatal, text).next("Set KillSignal=SIGTERM in the unit."))
+}
+
+fn check_controlled_shutdown(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     if stop.controlled_shutdown == Some(false) {
         let text = "controlled.shutdown.enable=false: the broker does not hand off leadership, so its \
              partitions have no leader until its session expires.";
-        problems.push(
-            stop_problem(FindingCode::ControlledShutdown, Severity::Warning, text)
-                .next("Set it to true. The change takes effect at the next startup."),
-        );
+        let problem = stop_problem(FindingCode::ControlledShutdown, Severity::Warning, text);
+        problems.push(problem.next("Set it to true. The change takes effect at the next startup."));
     }
     if facts.config.is_kraft() && !stop.retry_keys.is_empty() {
         let text = format!(
@@ -174,36 +172,33 @@ fn controlled(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     problems
 }
 
-/// Returns the effective `min.insync.replicas` of a topic.
-pub(crate) fn min_isr_of(image: &MetadataImage, topic: &str, of_broker: Option<i32>) -> i32 {
+pub(crate) fn min_isr_of(image: &MetadataImage, topic: &str, static_default: Option<i32>) -> i32 {
     const KEY: &str = "min.insync.replicas";
-    let dynamic = || image.broker_config(None, KEY);
-    let text = image.topic_config(topic, KEY).or_else(dynamic);
-    let set = text.and_then(|text| text.trim().parse().ok());
-    set.or(of_broker).unwrap_or(1)
+    let cluster_default = || image.broker_config(None, KEY);
+    let text = image.topic_config(topic, KEY).or_else(cluster_default);
+    let dynamic = text.and_then(|text| text.trim().parse().ok());
+    dynamic.or(static_default).unwrap_or(1)
 }
 
 /// Reports each topic that would go offline, or fall below `min.insync.replicas`, once this broker leaves the ISR.
-fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
-    let (Some(image), Some(node)) = (facts.image.as_ref(), facts.config.node_id) else {
-        return Vec::new();
-    };
+fn check_isrs(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
+    let (Some(image), Some(node)) = (facts.image.as_ref(), facts.config.node_id) else { return Vec::new() };
     let mut problems = Vec::new();
-    let age = metadata_age(image.timestamp, facts.now);
-    for (topic, of_topic) in image.topics() {
+    let age = metadata_age_text(image.timestamp, facts.now);
+    for (topic, state) in image.topics() {
         let min = min_isr_of(image, topic, stop.min_isr);
-        let mut gone = Vec::new();
-        let mut below = Vec::new();
+        let mut going_offline = Vec::new();
+        let mut below_min = Vec::new();
         let mut dead_peer = None;
-        for (number, partition) in of_topic.partitions.numbered() {
+        for (number, partition) in state.partitions.numbered() {
             if !partition.isr.contains(&node) {
                 continue;
             }
-            let left = i32::try_from(partition.isr.len()).unwrap_or(i32::MAX) - 1;
-            if left == 0 {
-                gone.push(*number);
-            } else if left < min {
-                below.push(*number);
+            let peers_in_sync = i32::try_from(partition.isr.len()).unwrap_or(i32::MAX) - 1;
+            if peers_in_sync == 0 {
+                going_offline.push(*number);
+            } else if peers_in_sync < min {
+                below_min.push(*number);
             } else {
                 continue;
             }
@@ -211,48 +206,46 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
             dead_peer = dead_peer.or_else(|| partition.replicas.iter().copied().find(is_dead));
         }
         // No replica on a dead broker catches up by itself.
-        let wait = dead_peer.map_or_else(|| "Wait".to_owned(), |id| format!("Bring back broker {id}, and wait"));
-        if !gone.is_empty() {
+        let wait_advice = dead_peer.map_or_else(|| "Wait".to_owned(), |id| format!("Bring back broker {id}, and wait"));
+        if !going_offline.is_empty() {
             let text = format!(
                 "Topic {topic}: {} would have no in-sync replica and be offline until this broker is \
                  back ({age}).",
-                numbers(&gone)
+                partitions_text(&going_offline)
             );
             problems.push(stop_problem(FindingCode::BelowMinIsr, Severity::Loss, text).next(format!(
-                "{wait} until other replicas are in sync (kafka-topics.sh --describe \
+                "{wait_advice} until other replicas are in sync (kafka-topics.sh --describe \
                      --under-replicated-partitions), or accept the outage. It is unavoidable for \
                      a topic with one replica.",
             )));
         }
-        if !below.is_empty() {
+        if !below_min.is_empty() {
             let text = format!(
                 "Topic {topic}: {} would fall below min.insync.replicas={min} and reject writes with \
                  acks=all ({age}).",
-                numbers(&below)
+                partitions_text(&below_min)
             );
-            problems.push(
-                stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text)
-                    .next(format!("{wait} until the other replicas are in sync.")),
-            );
+            let problem = stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text);
+            problems.push(problem.next(format!("{wait_advice} until the other replicas are in sync.")));
         }
     }
     problems
 }
 
 /// Describes the age of the metadata log, whose last record was written at `written`.
-pub(super) fn metadata_age(written: Timestamp, now: Timestamp) -> String {
+pub(super) fn metadata_age_text(written: Timestamp, now: Timestamp) -> String {
     let seconds = u64::try_from(now.0.saturating_sub(written.0) / 1000).unwrap_or(0);
     format!("the metadata is {} old", duration_text(seconds))
 }
 
-fn numbers(partitions: &[i32]) -> String {
-    const SHOWN: usize = 10;
+fn partitions_text(partitions: &[i32]) -> String {
+    const MAX_LISTED: usize = 10;
     let noun = if partitions.len() == 1 { "partition" } else { "partitions" };
-    format!("{noun} {}", short_list(partitions, SHOWN))
+    format!("{noun} {}", short_list(partitions, MAX_LISTED))
 }
 
 /// Reports how much Kafka would scan at startup if the broker crashed now.
-fn crash(reads: &[DirReads]) -> Problem {
+fn crash_cost_note(reads: &[DirReads]) -> Problem {
     let bytes = reads.iter().map(DirReads::bytes).sum();
     let time = estimate_startup_time(reads, 1, ASSUMED_RATES);
     let mut by_topic: BTreeMap<String, u64> = BTreeMap::new();
@@ -268,35 +261,35 @@ fn crash(reads: &[DirReads]) -> Problem {
         "After a crash now, startup would scan {}, which takes about {} with one recovery thread \
          per log dir.{}",
         size_text(bytes),
-        span(time.seconds),
+        seconds_text(time.seconds),
         if largest.is_empty() { String::new() } else { format!(" Largest topics: {}.", largest.join(", ")) }
     );
     stop_problem(FindingCode::CrashCost, Severity::Routine, text)
 }
 
 /// Reports the startup time after a crash for several recovery thread counts.
-fn times(reads: &[DirReads]) -> Option<Problem> {
+fn startup_times_note(reads: &[DirReads]) -> Option<Problem> {
     let (largest, bytes) = reads.iter().flat_map(|dir| &dir.logs).max_by_key(|(_, bytes)| *bytes)?;
     let time_with = |threads| estimate_startup_time(reads, threads, ASSUMED_RATES);
-    let estimates = [1, 2, 4, 8].map(|threads| format!("{threads}: {}", span(time_with(threads).seconds)));
+    let estimates = [1, 2, 4, 8].map(|threads| format!("{threads}: {}", seconds_text(time_with(threads).seconds)));
     let slowest = [1, 8].into_iter().filter_map(|threads| time_with(threads).slowest);
     let slowest: BTreeSet<String> = slowest.map(|dir| dir.display().to_string()).collect();
     #[expect(clippy::cast_precision_loss, reason = "an estimate")]
-    let floor = *bytes as f64 / ASSUMED_RATES.thread;
+    let largest_seconds = *bytes as f64 / ASSUMED_RATES.thread_rate;
     let text = format!(
         "Startup time after a crash, by num.recovery.threads.per.data.dir: {}. Slowest log dir: \
          {}. {largest} ({}) alone takes {}. This assumes {} MB/s per disk and {} MB/s per thread.",
         estimates.join(", "),
         slowest.into_iter().collect::<Vec<_>>().join(", "),
         size_text(*bytes),
-        span(floor),
-        ASSUMED_RATES.disk / 1e6,
-        ASSUMED_RATES.thread / 1e6
+        seconds_text(largest_seconds),
+        ASSUMED_RATES.disk_rate / 1e6,
+        ASSUMED_RATES.thread_rate / 1e6
     );
     Some(stop_problem(FindingCode::BootTime, Severity::Routine, text))
 }
 
-fn span(seconds: f64) -> String {
+fn seconds_text(seconds: f64) -> String {
     if seconds < 90.0 {
         format!("{seconds:.0} s")
     } else if seconds < 5400.0 {
@@ -307,8 +300,8 @@ fn span(seconds: f64) -> String {
 }
 
 /// Returns the bytes that Kafka would scan after a crash now. A clean dir counts only if the broker is running.
-pub(crate) fn crash_cost(facts: &StartupFacts, runs: bool) -> u64 {
-    dir_reads(facts, |dir| runs || !dir.is_clean()).iter().map(DirReads::bytes).sum()
+pub(crate) fn crash_scan_bytes(facts: &StartupFacts, is_running: bool) -> u64 {
+    dir_reads(facts, |dir| is_running || !dir.is_clean()).iter().map(DirReads::bytes).sum()
 }
 
 #[cfg(test)]
@@ -340,13 +333,13 @@ mod tests {
 
     fn with_grace(seconds: u64) -> StopFacts {
         StopFacts {
-            grace: Grace::Seconds { seconds, source: "TimeoutStopSec= of kafka.service".to_owned() },
+            grace: StopTimeout::Seconds { seconds, source: "TimeoutStopSec= of kafka.service".to_owned() },
             ..StopFacts::default()
         }
     }
 
     fn check_stop(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
-        stop_risks(facts, stop).into_iter().chain(without_metadata(facts)).collect()
+        stop_risks(facts, stop).into_iter().chain(missing_metadata_warning(facts)).collect()
     }
 
     #[test]
@@ -367,7 +360,7 @@ mod tests {
         assert_eq!(stop_seconds(&facts, &stop), 15, "dirty pages are written first");
         let problems = check_stop(&facts, &stop);
         assert_eq!(of(&problems, FindingCode::StopTooSlow)[0].0, Severity::Fatal);
-        stop.grace = Grace::Container;
+        stop.grace = StopTimeout::Container;
         let problems = check_stop(&facts, &stop);
         let reported = &of(&problems, FindingCode::StopTooSlow)[0];
         assert_eq!(reported.0, Severity::Warning);
@@ -429,9 +422,9 @@ mod tests {
     #[test]
     fn a_crash_costs_the_bytes_above_the_recovery_points() {
         let facts = two_dirs();
-        assert_eq!(crash_cost(&facts, false), 2_800_000_000, "the second dir is clean");
-        assert_eq!(crash_cost(&facts, true), 3_200_000_000, "a broker that runs has no marker");
-        let stop = StopFacts { runs: true, ..StopFacts::default() };
+        assert_eq!(crash_scan_bytes(&facts, false), 2_800_000_000, "the second dir is clean");
+        assert_eq!(crash_scan_bytes(&facts, true), 3_200_000_000, "a broker that runs has no marker");
+        let stop = StopFacts { is_running: true, ..StopFacts::default() };
         let problems = check_stop(&facts, &stop);
         let cost = &of(&problems, FindingCode::CrashCost)[0].1;
         assert!(cost.contains("would scan 2.97 GiB"), "{cost}");
@@ -451,7 +444,7 @@ mod tests {
             facts.image = isr.map(|isr| Arc::new(image_of(&[("t", isr)])));
             let stop = StopFacts { min_isr: Some(2), ..with_grace(300) };
             let mut sources = CheckSources::read(STOP_SOURCES);
-            if let Some(unknown) = without_metadata(&facts) {
+            if let Some(unknown) = missing_metadata_warning(&facts) {
                 sources = sources.with(CheckSource::Metadata, SourceState::Missing(Box::new(unknown)));
             }
             judge_stop(stop_risks(&facts, &stop), Vec::new(), &sources).headline()

@@ -8,7 +8,7 @@ use crate::format::quantity::counted;
 use crate::log::{FindingCode, Severity};
 use crate::terms::Order;
 
-/// What SAFE TO STOP needs.
+/// The sources that must have been read for the verdict SAFE TO STOP.
 pub(super) const STOP_SOURCES: &[CheckSource] = &[
     CheckSource::LogDirs,
     CheckSource::Metadata,
@@ -40,7 +40,8 @@ impl StopVerdict {
     }
 }
 
-/// A problem of the host or the cluster that speaks against a stop. A note can ask for care, but forbids nothing.
+/// A problem of the host or the cluster that speaks against a stop. If it is only `Routine`, it can ask
+/// for care, but forbids nothing.
 #[derive(Debug, Clone)]
 pub(crate) struct StopObjection {
     pub(crate) verdict: StopVerdict,
@@ -63,40 +64,41 @@ impl StopReport {
 
 /// Gives the verdict on a stop. Only this function says SAFE TO STOP.
 ///
-/// `by_rules` has the problems of the shutdown itself, and of the partitions that depend on this broker. A missing
+/// `risks` has the problems of the shutdown itself, and of the partitions that depend on this broker. A missing
 /// source makes the verdict UNKNOWN if its problem is a warning, and otherwise STOP WITH CARE.
-pub(crate) fn judge_stop(by_rules: Vec<Problem>, objections: Vec<StopObjection>, sources: &CheckSources) -> StopReport {
-    let missing = sources.missing(STOP_SOURCES);
+pub(crate) fn judge_stop(risks: Vec<Problem>, objections: Vec<StopObjection>, sources: &CheckSources) -> StopReport {
+    let missing = sources.missing_problems(STOP_SOURCES);
     let mut reasons = Vec::new();
     for StopObjection { verdict, problem } in &objections {
         if problem.finding.severity > Severity::Routine || *verdict == StopVerdict::WithCare {
-            reasons.push((*verdict, problem.finding.statement().to_owned()));
+            reasons.push((*verdict, problem.finding.first_sentence().to_owned()));
         }
     }
     for Problem { finding, .. } in &missing {
         let verdict = if finding.severity > Severity::Routine { StopVerdict::Unknown } else { StopVerdict::WithCare };
         let reason = match finding.code {
             FindingCode::Unreadable => "krescue could not read some files, so it cannot tell whether stopping is safe.",
-            _ => finding.statement(),
+            _ => finding.first_sentence(),
         };
         reasons.push((verdict, reason.to_owned()));
     }
-    reasons.extend(reason_of_rules(&by_rules));
+    reasons.extend(summarize_risks(&risks));
     reasons.order_by_key(|(verdict, _)| *verdict);
 
     let mut reasons = reasons.into_iter();
     let (verdict, mut reason) = reasons.next().unwrap_or_else(|| (StopVerdict::Safe, "no risk was found.".to_owned()));
+    // The headline also names every other reason that forbids the stop.
     for (_, other) in reasons.filter(|(verdict, _)| *verdict <= StopVerdict::NotYet) {
         reason = format!("{reason} {other}");
     }
-    let objected = objections.into_iter().map(|objection| objection.problem);
-    let mut problems: Vec<_> = objected.chain(by_rules).chain(missing).collect();
+    let objection_problems = objections.into_iter().map(|objection| objection.problem);
+    let mut problems: Vec<_> = objection_problems.chain(risks).chain(missing).collect();
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     StopReport { verdict, reason, problems }
 }
 
 /// Sums up the problems of `stop.rs`. There, `Fatal` means an unclean shutdown, and `Loss` a topic that goes offline.
-fn reason_of_rules(problems: &[Problem]) -> Option<(StopVerdict, String)> {
+fn summarize_risks(problems: &[Problem]) -> Option<(StopVerdict, String)> {
     let findings = || problems.iter().map(|problem| &problem.finding);
     let count = |severity| findings().filter(|finding| finding.severity == severity).count();
     let offline = format!("{} would go offline", counted(count(Severity::Loss), "topic"));

@@ -32,17 +32,16 @@ fn entry(name: &str, len: u64) -> EntryFacts {
         len,
         mtime_ns: 0,
         inode: 0,
-        children: None,
+        child_count: None,
     }
 }
 
-/// Returns a log dir that was stopped cleanly or not.
 pub(super) fn log_dir(path: &str, is_clean: bool, partitions: Vec<PartitionFacts>) -> LogDirFacts {
     let marker = is_clean.then(|| entry(CLEAN_SHUTDOWN_MARKER, 0));
     LogDirFacts {
         path: PathBuf::from(path),
         has_logs: true,
-        state: DirListing::Listed,
+        listing: DirListing::Listed,
         access: OwnerAndMode::default(),
         volume: None,
         entries: marker.into_iter().collect(),
@@ -59,15 +58,15 @@ pub(super) fn log(name: &str, recovery_point: i64, segments: &[u64]) -> Partitio
     let entries = segments.iter().zip(0_i64..);
     PartitionFacts {
         dir_name: name.to_owned(),
-        parsed: DirName::parse(name),
+        parsed_name: DirName::parse(name),
         access: OwnerAndMode::default(),
-        unreadable: None,
+        list_error: None,
         entries: entries.map(|(bytes, number)| entry(&format!("{:020}.log", number * 1000), *bytes)).collect(),
         metadata: SmallFile::Missing,
         epochs: SmallFile::Missing,
         epochs_in_log: None,
         recovery_point: Offset(recovery_point),
         gaps: GapSearch::default(),
-        is_gapless: false,
+        is_never_compacted: false,
     }
 }

@@ -4,13 +4,13 @@ use std::path::Path;
 
 use super::facts::{DirListing, ExpectedMount, LockFacts, LogDirFacts, StartupFacts, VolumeBacking};
 use super::identity::format_command;
-use super::problem::{Problem, StartupEffect, effect_text, offline};
+use super::problem::{Problem, StartupEffect, dir_failure_effect, effect_text};
 use crate::format::file_name::LOCK;
 use crate::log::FindingCode;
 use crate::terms::{CommandLine, shell};
 
 /// Reports a `.lock` that is held, and notes that one that is not held is harmless.
-pub(super) fn lock(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_locks(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         let problem = match &dir.lock {
@@ -38,62 +38,61 @@ pub(super) fn lock(facts: &StartupFacts) -> Vec<Problem> {
     problems
 }
 
-/// Returns the deepest configured mount that contains `path`.
-fn expected<'a>(facts: &'a StartupFacts, path: &Path) -> Option<&'a ExpectedMount> {
-    let over = facts.host.mounts.iter();
-    over.filter(|mount| path.starts_with(&mount.mount_point)).max_by_key(|mount| mount.mount_point.components().count())
+fn mount_containing<'a>(facts: &'a StartupFacts, path: &Path) -> Option<&'a ExpectedMount> {
+    let containing = facts.host.mounts.iter().filter(|mount| path.starts_with(&mount.mount_point));
+    containing.max_by_key(|mount| mount.mount_point.components().count())
 }
 
 /// Reports log dirs whose volume is configured but not mounted.
-pub(super) fn mounts(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_mounts(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
-        let Some(mount) = expected(facts, &dir.path).filter(|mount| !mount.is_mounted) else {
-            continue;
-        };
-        let seen = match &dir.state {
+        let Some(mount) = mount_containing(facts, &dir.path).filter(|mount| !mount.is_mounted) else { continue };
+        let symptom = match &dir.listing {
             DirListing::Listed if dir.entries.is_empty() => "The mount point is empty",
             DirListing::Listed => "The files there are on the underlying volume",
             _ => "The log dir does not exist",
         };
         let cause = mount.error.as_ref().map_or_else(String::new, |error| format!(" ({error})"));
         let text = format!(
-            "{} ({}) is not mounted at {}{cause}. {seen}. Kafka will exit with \"No \
+            "{} ({}) is not mounted at {}{cause}. {symptom}. Kafka will exit with \"No \
              `meta.properties` found\" or write to the wrong volume.",
             mount.source,
             mount.reported_by,
             mount.mount_point.display()
         );
-        problems.push(Problem::new(FindingCode::NotMounted, StartupEffect::Exits, text).dir(&dir.path).next(format!(
-            "Run mount {}, and do not format it. To see why the mount failed, check dmesg \
-                     and journalctl -b -u '*.mount'.",
-            shell::quote(&mount.mount_point)
-        )));
+        let mount_point = shell::quote(&mount.mount_point);
+        let next = format!(
+            "Run mount {mount_point}, and do not format it. To see why the mount failed, check dmesg and \
+             journalctl -b -u '*.mount'."
+        );
+        problems.push(Problem::new(FindingCode::NotMounted, StartupEffect::Exits, text).dir(&dir.path).next(next));
     }
     problems
 }
 
 /// Reports log dirs that cannot be listed or are on temporary storage.
-pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_log_dirs(facts: &StartupFacts) -> Vec<Problem> {
+    let setting = log_dirs_location(facts);
     let mut problems = Vec::new();
     for dir in &facts.dirs {
-        let off = offline(facts, &dir.path);
-        let (at_startup, text, next) = match &dir.state {
+        let dir_failure = dir_failure_effect(facts, &dir.path);
+        let (at_startup, text, next) = match &dir.listing {
+            // Without a configuration file, ZooKeeper mode is only a guess, and a KRaft node would exit.
             DirListing::Listed if dir.entries.is_empty() && !facts.config.is_kraft() => (
                 if facts.config.file.is_some() { StartupEffect::FailsLater } else { StartupEffect::Exits },
                 "The log dir is empty. Only a broker in ZooKeeper mode starts on it.".to_owned(),
                 "Check that its volume is mounted.".to_owned(),
             ),
             DirListing::Listed => {
-                problems.extend(temporary(dir));
+                problems.extend(temporary_storage_problem(dir));
                 continue;
             }
             DirListing::Missing if facts.config.is_kraft() => (
                 StartupEffect::Exits,
                 "The log dir does not exist. Kafka will exit with \"No `meta.properties` found\".".to_owned(),
                 format!(
-                    "Mount its volume, or remove it from log.dirs{}. For a new disk, run: {}",
-                    line(facts),
+                    "Mount its volume, or remove it from log.dirs{setting}. For a new disk, run: {}",
                     format_command(facts)
                 ),
             ),
@@ -103,37 +102,35 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
                 "Check that its volume is mounted.".to_owned(),
             ),
             DirListing::NotADir => (
-                off,
-                format!("The log dir is not a directory. {}.", effect_text(off)),
+                dir_failure,
+                format!("The log dir is not a directory. {}.", effect_text(dir_failure)),
                 "Check what is at this path.".to_owned(),
             ),
             DirListing::Unreadable(cause) => (
-                off,
-                format!("{cause}. {}.", effect_text(off)),
-                format!(
-                    "Check dmesg for disk errors. To start without this dir, remove it from log.dirs{}.",
-                    line(facts)
-                ),
+                dir_failure,
+                format!("{cause}. {}.", effect_text(dir_failure)),
+                format!("Check dmesg for disk errors. To start without this dir, remove it from log.dirs{setting}."),
             ),
         };
-        let problem = Problem::new(FindingCode::LogDir, at_startup, text).caused_by(dir.state.error());
+        let problem = Problem::new(FindingCode::LogDir, at_startup, text).caused_by(dir.listing.error());
         problems.push(problem.dir(&dir.path).next(next));
     }
     problems
 }
 
-fn line(facts: &StartupFacts) -> String {
+/// Returns where `log.dirs` is set, as in ` (server.properties line 7)`, or nothing if that is unknown.
+fn log_dirs_location(facts: &StartupFacts) -> String {
     match (&facts.config.file, facts.config.log_dirs_line) {
         (Some(file), Some(line)) => format!(" ({} line {line})", file.display()),
         _ => String::new(),
     }
 }
 
-fn temporary(dir: &LogDirFacts) -> Option<Problem> {
+fn temporary_storage_problem(dir: &LogDirFacts) -> Option<Problem> {
     let volume = dir.volume.as_ref();
     let why = if dir.path.starts_with("/tmp") {
         "is under /tmp, which the system cleans up"
-    } else if volume.is_some_and(|volume| volume.kept == VolumeBacking::Memory) {
+    } else if volume.is_some_and(|volume| volume.backing == VolumeBacking::Memory) {
         "is in memory and will be lost when the host reboots"
     } else {
         return None;
@@ -142,52 +139,50 @@ fn temporary(dir: &LogDirFacts) -> Option<Problem> {
     Some(problem.dir(&dir.path).next("Set log.dirs to a directory on a persistent disk."))
 }
 
-pub(super) fn read_only(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_read_only(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
-        let Some(volume) = dir.volume.as_ref().filter(|volume| volume.read_only) else {
-            continue;
-        };
-        let at_startup = offline(facts, &dir.path);
+        let Some(volume) = dir.volume.as_ref().filter(|volume| volume.read_only) else { continue };
+        let at_startup = dir_failure_effect(facts, &dir.path);
         let mount = volume.mount_point.display();
         let text = format!("{mount} is mounted read-only. {}.", effect_text(at_startup));
-        problems.push(Problem::new(FindingCode::ReadOnlyVolume, at_startup, text).dir(&dir.path).next(format!(
-            "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is \
-                     one, copy the partitions to another disk with {} before you run fsck. \
-                     Otherwise run: mount -o remount,rw {mount}",
+        let next = format!(
+            "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is one, copy the partitions to \
+             another disk with {} before you run fsck. Otherwise run: mount -o remount,rw {}",
             CommandLine::evacuate(),
-            mount = shell::quote(&volume.mount_point)
-        )));
+            shell::quote(&volume.mount_point)
+        );
+        problems.push(Problem::new(FindingCode::ReadOnlyVolume, at_startup, text).dir(&dir.path).next(next));
     }
     problems
 }
 
 /// Reports mount options and file systems that make a crash more costly.
-pub(super) fn advice(facts: &StartupFacts) -> Vec<Problem> {
+pub(super) fn check_mount_options(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         let Some(volume) = &dir.volume else { continue };
-        let has = |option: &str| volume.options.split(',').any(|of| of == option);
+        let has_option = |option: &str| volume.options.split(',').any(|present| present == option);
         let mount = volume.mount_point.display();
         let mut report = |state: &str, next: &str| {
             let problem =
                 Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, format!("{mount} is {state}."));
             problems.push(problem.dir(&dir.path).next(next));
         };
-        if volume.kept == VolumeBacking::Elsewhere {
+        if volume.backing == VolumeBacking::Network {
             let fs_type = &volume.fs_type;
             let state = format!("{fs_type}, where locks and renames of open files do not work as Kafka expects");
             report(&state, "Put log dirs on local disks.");
         }
-        if has("nobarrier") || has("barrier=0") {
+        if has_option("nobarrier") || has_option("barrier=0") {
             let state = "mounted with nobarrier. A power loss can leave incomplete or zeroed segment ends";
             report(state, "Mount it with barriers.");
         }
-        if has("data=writeback") {
+        if has_option("data=writeback") {
             let state = "mounted with data=writeback. A power loss can leave stale data in new files";
             report(state, "Mount it with data=ordered.");
         }
-        if has("sync") {
+        if has_option("sync") {
             let state = "mounted with sync. Every write waits for the disk, which also slows startup";
             report(state, "Mount it without sync.");
         }
@@ -203,11 +198,11 @@ mod tests {
 
     #[test]
     fn risky_mount_options_are_reported() {
-        for (options, kept, wanted) in [
+        for (options, backing, wanted) in [
             ("rw,async,dirsync,barrier=1", VolumeBacking::Disk, vec![]),
             ("rw,barrier=0", VolumeBacking::Disk, vec!["with nobarrier"]),
             ("sync,data=writeback", VolumeBacking::Disk, vec!["with data=writeback", "with sync"]),
-            ("rw", VolumeBacking::Elsewhere, vec!["locks and renames"]),
+            ("rw", VolumeBacking::Network, vec!["locks and renames"]),
         ] {
             let mut dir = log_dir("/a", true, Vec::new());
             dir.volume = Some(LogDirVolume {
@@ -216,13 +211,13 @@ mod tests {
                 fs_type: String::new(),
                 options: options.to_owned(),
                 read_only: false,
-                kept,
+                backing,
                 available: 0,
                 free: 0,
-                block: 4096,
+                block_size: 4096,
                 free_inodes: None,
             });
-            let found = advice(&facts(vec![dir]));
+            let found = check_mount_options(&facts(vec![dir]));
             assert_eq!(found.len(), wanted.len(), "{options}");
             for (problem, word) in found.iter().zip(wanted) {
                 assert!(problem.finding.text.contains(word), "{problem:?}");

@@ -23,13 +23,12 @@ use crate::terms::{KafkaVersion, Offset, Order};
 pub(super) struct KafkaOutcome {
     loss: RecoveryLoss,
     findings: Vec<Finding>,
-    /// The recovery point of the checkpoint.
     pub(super) recovery_point: Option<Offset>,
 }
 
 impl Recovery {
-    /// Returns whether the damage is to be left in place although Kafka would truncate the log. Planning then restarts,
-    /// as for a startup that does not scan the damage.
+    /// Returns whether planning must restart, once, to leave damage in place at which Kafka would truncate the log.
+    /// Kafka skips the damage only after a *hand-over*, which writes a new recovery point or a clean shutdown marker.
     pub(super) fn must_replan_to_leave(&self) -> bool {
         self.inputs.on_loss == OnLoss::Leave
             && self.inputs.hand_over != HandOver::None
@@ -40,7 +39,7 @@ impl Recovery {
     /// Restarts planning with the state that Kafka will see after the apply: a recovery point in the last segment, or a
     /// clean shutdown.
     pub(super) fn replan_to_leave(&mut self) {
-        let last = self.state.summaries.keys().next_back().copied();
+        let last_base = self.state.summaries.keys().next_back().copied();
         let state = std::mem::replace(&mut self.state, RecoveryState::new(VirtualDir::new(&self.listing)));
         self.kafka_outcome = Some(KafkaOutcome {
             loss: state.loss,
@@ -50,16 +49,23 @@ impl Recovery {
         if self.inputs.hand_over == HandOver::Clean {
             self.inputs.stop = StopState::Clean;
         } else {
-            self.inputs.recovery_point = last;
+            self.inputs.recovery_point = last_base;
         }
     }
 
-    /// Returns whether moving the whole replica to the quarantine is requested and allowed.
-    pub(super) fn is_set_aside(&self) -> bool {
-        let is_refused = matches!(self.stopped, Some(Verdict::Refused { .. }));
+    /// Returns whether moving the whole replica to the quarantine is requested and allowed. It applies to a log that
+    /// Kafka cannot load, that would lose records, or that was compared with its leader's.
+    pub(super) fn moves_to_quarantine(&self) -> bool {
+        let loses_records = !self.state.loss.reasons.is_empty();
+        // `early_verdict` is set if planning stopped early. `leader_proof` says how much of this log the leader has.
+        let may_benefit = self.early_verdict.is_none() && (loses_records || self.leader_proof.is_some());
         self.inputs.on_loss == OnLoss::SetAside
-            && (is_refused || self.stopped.is_none() && (self.proof.is_some() || !self.state.loss.reasons.is_empty()))
+            && (self.is_refused() || may_benefit)
             && self.forbids_set_aside().is_none()
+    }
+
+    fn is_refused(&self) -> bool {
+        matches!(self.early_verdict, Some(Verdict::Refused { .. }))
     }
 
     /// Returns the reason why the decision cannot be applied, if there is one.
@@ -79,7 +85,7 @@ impl Recovery {
                  the old recovery point and truncate there."
                     .to_owned(),
             ),
-            OnLoss::Leave => match &self.stopped {
+            OnLoss::Leave => match &self.early_verdict {
                 Some(Verdict::Refused { cause }) => Some(format!("The damage cannot be left in place: {cause}.")),
                 _ if self.state.loss.reasons.is_empty() => None,
                 _ => Some(
@@ -93,24 +99,25 @@ impl Recovery {
         }
     }
 
-    /// Returns the decision verdict and its findings, or `None` if Kafka's recovery deletes no valid records.
-    pub(super) fn decision(&mut self) -> Option<(LossDecision, Vec<Finding>)> {
-        if self.is_set_aside() {
-            return Some(self.set_aside());
+    /// Returns the decision and its findings, or `None` if the replica stays and Kafka deletes no valid records. A
+    /// choice that has an `objection` leaves the decision open (`OnLoss::Ask`).
+    pub(super) fn take_decision(&mut self) -> Option<(LossDecision, Vec<Finding>)> {
+        if self.moves_to_quarantine() {
+            return Some(self.set_aside_decision());
         }
         let objection = self.objection();
         let (loss, mut findings) = match &mut self.kafka_outcome {
-            Some(known) => (known.loss.clone(), std::mem::take(&mut known.findings)),
+            Some(outcome) => (outcome.loss.clone(), std::mem::take(&mut outcome.findings)),
             None => (self.state.loss.clone(), Vec::new()),
         };
         let reason = *loss.reasons.first()?;
         let decided = if objection.is_some() { OnLoss::Ask } else { self.inputs.on_loss };
-        findings.extend(objection.map(decision_refused));
+        findings.extend(objection.map(refused_decision_finding));
         let is_left = decided == OnLoss::Leave;
         if is_left {
-            findings.push(damage_left(self.inputs.hand_over));
+            findings.push(damage_left_finding(self.inputs.hand_over));
         }
-        let ask = LossDecision {
+        let decision = LossDecision {
             reason,
             lost_bytes: if is_left { 0 } else { loss.bytes },
             lost_records: if is_left { Some(0) } else { loss.records },
@@ -120,19 +127,15 @@ impl Recovery {
             replicas: self.inputs.replicas.clone().map(Box::new),
             no_set_aside: self.forbids_set_aside(),
         };
-        Some((ask, findings))
+        Some((decision, findings))
     }
 
     /// Returns the verdict for a replica that is moved to the quarantine. All of its data counts as lost.
-    fn set_aside(&self) -> (LossDecision, Vec<Finding>) {
-        let logs = || {
-            let stamps = self.listing.iter().map(|entry| &entry.stamp);
-            stamps.filter(|stamp| PartitionFile::parse(&stamp.name).is_log())
-        };
-        let reason = self.state.loss.reasons.first();
-        let ask = LossDecision {
-            reason: reason.copied().unwrap_or(LossReason::NotLoaded),
-            lost_bytes: logs().map(|stamp| stamp.len).sum(),
+    fn set_aside_decision(&self) -> (LossDecision, Vec<Finding>) {
+        let logs = || self.listing.iter().filter(|entry| PartitionFile::parse(&entry.stamp.name).is_log());
+        let decision = LossDecision {
+            reason: self.state.loss.reasons.first().copied().unwrap_or(LossReason::NotLoaded),
+            lost_bytes: logs().map(|entry| entry.stamp.len).sum(),
             lost_records: None,
             lost_segments: logs().count() as u64,
             accepted: true,
@@ -140,13 +143,15 @@ impl Recovery {
             replicas: self.inputs.replicas.clone().map(Box::new),
             no_set_aside: None,
         };
-        (ask, self.set_aside_finding().into_iter().collect())
+        (decision, self.set_aside_finding().into_iter().collect())
     }
 
     /// Returns the finding for a log that Kafka cannot load and that cannot be moved to the quarantine as requested.
-    pub(super) fn refused_set_aside(&self) -> Option<Finding> {
-        let is_refused = matches!(self.stopped, Some(Verdict::Refused { .. }));
-        (is_refused && self.inputs.on_loss == OnLoss::SetAside).then(|| self.objection())?.map(decision_refused)
+    pub(super) fn set_aside_refusal(&self) -> Option<Finding> {
+        if !self.is_refused() || self.inputs.on_loss != OnLoss::SetAside {
+            return None;
+        }
+        self.objection().map(refused_decision_finding)
     }
 
     /// Returns the reason why the replica cannot be moved to the quarantine, if there is one.
@@ -158,39 +163,35 @@ impl Recovery {
         if !matches!(DirName::parse(&self.dir_name), DirName::Normal(_)) {
             return Some("Kafka does not replicate into a directory with this name".to_owned());
         }
-        if inputs.quarantine.is_none() && !self.is_redundant() {
+        if inputs.quarantine.is_none() && !self.is_intact_and_on_leader() {
             return Some("there is no quarantine, so no backup would remain".to_owned());
         }
         let mut irregular = self.listing.iter().filter(|entry| entry.kind != EntryKind::File);
         if let Some(entry) = irregular.find(|entry| PartitionFile::parse(&entry.stamp.name).kind().is_some()) {
             return Some(format!("{} is not a regular file", entry.stamp.name));
         }
-        if self.topic_id_is_bad() && inputs.version < KafkaVersion::new(3, 7, 1) {
+        // Before 3.7.1, a dir without a topic id fails the startup. Later releases rename it to `-stray`.
+        if self.has_malformed_topic_id() && inputs.version < KafkaVersion::new(3, 7, 1) {
             return Some("Kafka does not start without the partition's topic id".to_owned());
         }
         replicas.forbids_set_aside(inputs.now)
     }
 
-    /// Checks whether the replica is undamaged, and its leader is proved to have all of it.
-    fn is_redundant(&self) -> bool {
+    fn is_intact_and_on_leader(&self) -> bool {
         self.state.loss.reasons.is_empty()
-            && self.proof.zip(self.state.log_end_offset).is_some_and(|(proof, end)| proof.covers(end))
+            && self.leader_proof.zip(self.state.log_end_offset).is_some_and(|(proof, end)| proof.covers(end))
     }
 
     /// Returns whether `partition.metadata` exists but is malformed.
-    pub(super) fn topic_id_is_bad(&self) -> bool {
-        match self.facts.file(PARTITION_METADATA) {
-            Ok(Some(bytes)) => PartitionMetadataFile::parse(bytes).is_err(),
-            _ => false,
-        }
+    pub(super) fn has_malformed_topic_id(&self) -> bool {
+        matches!(self.facts.file(PARTITION_METADATA), Ok(Some(bytes)) if PartitionMetadataFile::parse(bytes).is_err())
     }
 
-    /// Returns the finding for a replica that is moved to the quarantine.
     fn set_aside_finding(&self) -> Option<Finding> {
         let replicas = self.inputs.replicas.as_ref()?;
         let others = replicas.others_text()?;
         let leader = replicas.leader.map_or_else(|| "none".to_owned(), |id| format!("broker {id}"));
-        let refetched = match (self.proof, self.inputs.high_watermark) {
+        let refetched = match (self.leader_proof, self.inputs.high_watermark) {
             (Some(proof), Some(end)) if proof.covers(end) => "it after startup".to_owned(),
             (Some(proof), _) => format!("its records below offset {} after startup", proof.same_until()),
             (None, _) => "the leader's log, which is not proved to have the same records".to_owned(),
@@ -209,13 +210,13 @@ impl Recovery {
     }
 }
 
-fn decision_refused(text: String) -> Finding {
+fn refused_decision_finding(text: String) -> Finding {
     Finding::new(FindingCode::DecisionRefused, Severity::Warning, text)
         .next("Choose another repair option or another --hand-over mode.")
 }
 
 /// Returns the finding that explains how damage that is left in place affects startup and consumers.
-fn damage_left(hand_over: HandOver) -> Finding {
+fn damage_left_finding(hand_over: HandOver) -> Finding {
     let at_startup = match hand_over {
         HandOver::Clean => "The clean shutdown marker keeps Kafka from scanning it at the next startup",
         _ => "The recovery point moves to the log end, so Kafka scans only the last segment at startup",
@@ -237,12 +238,13 @@ enum RemovalStage {
     IncompleteSwaps,
     Cleaned,
     Deleted,
+    /// The base offset, then 0 for the `.log` and 1 for its `.log.swap`.
     Segment(Reverse<Offset>, u8),
     Rest,
     Epochs,
 }
 
-/// Returns the steps that remove a log from its directory.
+/// Returns the steps that remove a log from its directory. With `drops_topic_id`, `partition.metadata` is removed too.
 pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<Step> {
     let files = || {
         let files = listing.iter().filter(|entry| entry.kind == EntryKind::File);
@@ -254,22 +256,22 @@ pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<
             _ => None,
         })
         .min();
-    let stage = |parsed: &PartitionFile| match parsed {
-        PartitionFile::Swap { offset, .. } if first_cleaned.is_some_and(|first| first <= *offset) => {
-            Some(RemovalStage::IncompleteSwaps)
-        }
-        PartitionFile::Cleaned { .. } => Some(RemovalStage::Cleaned),
-        PartitionFile::Deleted => Some(RemovalStage::Deleted),
-        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(RemovalStage::Segment(Reverse(*offset), 0)),
-        PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => Some(RemovalStage::Segment(Reverse(*offset), 1)),
-        PartitionFile::Segment { .. } | PartitionFile::Swap { .. } | PartitionFile::BadNumber => {
-            Some(RemovalStage::Rest)
-        }
-        PartitionFile::LeaderEpochCheckpoint => Some(RemovalStage::Epochs),
-        PartitionFile::PartitionMetadata if drops_topic_id => Some(RemovalStage::Rest),
-        _ => None,
+    let stage = |parsed: &PartitionFile| {
+        Some(match *parsed {
+            PartitionFile::Swap { offset, .. } if first_cleaned.is_some_and(|first| first <= offset) => {
+                RemovalStage::IncompleteSwaps
+            }
+            PartitionFile::Cleaned { .. } => RemovalStage::Cleaned,
+            PartitionFile::Deleted => RemovalStage::Deleted,
+            PartitionFile::Segment { offset, kind: FileKind::Log } => RemovalStage::Segment(Reverse(offset), 0),
+            PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => RemovalStage::Segment(Reverse(offset), 1),
+            PartitionFile::Segment { .. } | PartitionFile::Swap { .. } | PartitionFile::BadNumber => RemovalStage::Rest,
+            PartitionFile::LeaderEpochCheckpoint => RemovalStage::Epochs,
+            PartitionFile::PartitionMetadata if drops_topic_id => RemovalStage::Rest,
+            _ => return None,
+        })
     };
-    let mut keyed: Vec<(RemovalStage, Step)> = files()
+    let mut staged: Vec<(RemovalStage, Step)> = files()
         .filter_map(|(stamp, parsed)| {
             let is_index = parsed.kind().is_some_and(FileKind::is_index);
             let quarantine = if is_index { Quarantine::Regenerable } else { Quarantine::Keep };
@@ -278,11 +280,11 @@ pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<
             Some((stage(&parsed)?, step))
         })
         .collect();
-    keyed.order_by_key(|(stage, _)| *stage);
-    let mut before = None;
-    for (stage, step) in &mut keyed {
-        step.after_sync = before.is_some_and(|before| before != *stage);
-        before = Some(*stage);
+    staged.order_by_key(|(stage, _)| *stage);
+    let mut previous_stage = None;
+    for (stage, step) in &mut staged {
+        step.after_sync = previous_stage.is_some_and(|previous| previous != *stage);
+        previous_stage = Some(*stage);
     }
-    keyed.into_iter().map(|(_, step)| step).collect()
+    staged.into_iter().map(|(_, step)| step).collect()
 }

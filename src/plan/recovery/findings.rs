@@ -1,15 +1,16 @@
 //! Builds the *findings* of the simulated log recovery. Each is a message about one anomaly in a partition's files,
 //! with what Kafka would do at startup, its severity, and the operator's next step.
 
+use super::state::name_of;
+use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity, SplitPiece, TailReport};
 use crate::plan::RecoveryConfig;
 use crate::terms::{CommandLine, Offset, Position};
 
-use super::state::name_of;
-
-pub(super) fn list_repairs() -> String {
+/// Returns the advice for a finding at which the operator can choose among repairs.
+pub(super) fn list_repairs_advice() -> String {
     format!("Run {} to list the repairs, each with its command.", CommandLine::recover())
 }
 
@@ -29,21 +30,21 @@ pub(super) fn zeros_under_marker(scan: &SegmentScan, file: &str) -> Option<Findi
 }
 
 /// Returns the finding for a segment that is truncated after its last valid batch.
-pub(super) fn cut(scan: &SegmentScan, file: &str, config: &RecoveryConfig) -> Finding {
+pub(super) fn truncated_tail(scan: &SegmentScan, file: &str, config: &RecoveryConfig) -> Finding {
     let bytes = scan.file_len.saturating_sub(scan.valid_up_to.0);
     let tail = scan.tail.clone().unwrap_or_default();
     let has_valid_after = tail.good_batches > 0;
+    let is_preallocated = tail.all_zero && scan.file_len == u64::try_from(config.segment_bytes).unwrap_or(0);
+    // A few zeros may be just the start of a batch's header.
+    let in_header = bytes <= HEADER_UP_TO_MAGIC as u64;
+    let is_zero_tail = tail.all_zero && !in_header;
     let (code, what) = match &scan.stop {
-        _ if tail.all_zero && scan.file_len == u64::try_from(config.segment_bytes).unwrap_or(0) => {
-            (FindingCode::PreallocatedTail, "Preallocated zeros follow the last batch".to_string())
-        }
-        _ if tail.all_zero && bytes > 17 => {
-            (FindingCode::ZeroTail, "Zeros follow the last batch, as after a power loss".to_string())
-        }
+        _ if is_preallocated => (FindingCode::PreallocatedTail, "Preallocated zeros follow the last batch".to_string()),
+        _ if is_zero_tail => (FindingCode::ZeroTail, "Zeros follow the last batch, as after a power loss".to_string()),
         ScanStop::Torn if has_valid_after => {
             (FindingCode::LengthPastEnd, "A batch is longer than the rest of the file".to_owned())
         }
-        ScanStop::Torn if bytes <= 17 => (FindingCode::TornTail, "The last batch has an incomplete header".to_string()),
+        ScanStop::Torn if in_header => (FindingCode::TornTail, "The last batch has an incomplete header".into()),
         ScanStop::Torn => (FindingCode::TornTail, "The last batch is incomplete".to_string()),
         ScanStop::LengthTooSmall { size } => {
             (FindingCode::LengthTooSmall, format!("A batch has length {size}, below the minimum of 14 bytes"))
@@ -73,15 +74,16 @@ pub(super) fn cut(scan: &SegmentScan, file: &str, config: &RecoveryConfig) -> Fi
         FindingCode::TornTail | FindingCode::ZeroTail => Severity::Warning,
         _ => Severity::Loss,
     };
-    let text = format!("{what}. Kafka would truncate {} here{}.", size_text(bytes), lost(&tail));
+    let text = format!("{what}. Kafka would truncate {} here{}.", size_text(bytes), valid_records_clause(&tail));
     let mut finding = Finding::new(code, severity, text).file(file).at(scan.valid_up_to).offset(scan.next_offset);
     if severity != Severity::Routine {
         finding = finding.loses(bytes, tail.countable_records());
     }
-    if tail.may_hold_good_batches() { finding.next(list_repairs()) } else { finding }
+    if tail.may_hold_good_batches() { finding.next(list_repairs_advice()) } else { finding }
 }
 
-fn lost(tail: &TailReport) -> String {
+/// Says which valid records follow the damage. `resync` is the position and offset at which they begin.
+fn valid_records_clause(tail: &TailReport) -> String {
     match (tail.resync, tail.may_hold_good_batches()) {
         (Some((position, offset)), _) => format!(
             ", including {} ({}) from offset {offset} at byte {position}",
@@ -104,7 +106,7 @@ pub(super) fn end_not_found(target: Offset, base: Offset, len: u64, file: &str) 
         .file(file)
         .offset(base)
         .loses(len, None)
-        .next(list_repairs())
+        .next(list_repairs_advice())
 }
 
 /// Returns the finding for the offset `index` of an intact last segment, by which Kafka cannot find the log end.
@@ -152,24 +154,23 @@ fn valid_contents(scan: &SegmentScan) -> (u64, Option<u64>) {
     (scan.valid_up_to.0 + tail.good_bytes, tail.countable_records().map(|records| scan.records + records))
 }
 
-/// Returns the finding for a deleted later segment.
-pub(super) fn segment_dropped(scan: Option<&SegmentScan>, base: Offset, len: u64, cut_in: Offset) -> Finding {
+/// Returns the finding for a segment that is deleted because the earlier one at `truncated_base` is truncated.
+pub(super) fn segment_dropped(scan: Option<&SegmentScan>, base: Offset, len: u64, truncated_base: Offset) -> Finding {
     let (bytes, records) = scan.map_or((len, (len == 0).then_some(0)), valid_contents);
     let count =
         records.map_or_else(|| "an unknown number of records".to_owned(), |records| counted(records, "valid record"));
     let severity = if bytes > 0 { Severity::Loss } else { Severity::Warning };
     let text = format!(
-        "Kafka would delete this whole segment with {count} ({}) because segment {cut_in} is truncated.",
+        "Kafka would delete this whole segment with {count} ({}) because segment {truncated_base} is truncated.",
         size_text(bytes)
     );
     Finding::new(FindingCode::SegmentDropped, severity, text)
         .file(name_of(base, FileKind::Log))
         .offset(base)
         .loses(bytes, records)
-        .next(list_repairs())
+        .next(list_repairs_advice())
 }
 
-/// Returns the finding for a segment whose offsets go backward.
 pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> Finding {
     let (bytes, records) = valid_contents(scan);
     let text = format!(
@@ -181,10 +182,10 @@ pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> Finding {
         .at(scan.valid_up_to)
         .offset(scan.base_offset)
         .loses(bytes, records)
-        .next(list_repairs())
+        .next(list_repairs_advice())
 }
 
-/// Returns the finding for a segment that is split.
+/// Returns the finding for a segment that is split into new segments, its `pieces`.
 pub(super) fn split(file: &str, pieces: &[SplitPiece]) -> Finding {
     let bases: Vec<String> = pieces.iter().map(|piece| piece.base_offset.to_string()).collect();
     let text = format!(
@@ -196,13 +197,13 @@ pub(super) fn split(file: &str, pieces: &[SplitPiece]) -> Finding {
 }
 
 /// Returns the finding for a segment that is split while it is opened, and that no piece replaces.
-pub(super) fn kept_whole(file: &str) -> Finding {
+pub(super) fn original_kept_after_split(file: &str) -> Finding {
     let text = "None of the split segments starts at this base offset. Below the recovery point, Kafka keeps the \
         original next to them, with incomplete indexes.";
     Finding::new(FindingCode::OffsetOverflow, Severity::Warning, text).file(file).next("Check for duplicate records.")
 }
 
-/// Returns the finding for a segment that a piece overwrites.
+/// Returns the finding for a segment that one of the new segments of a split overwrites.
 pub(super) fn replaced_by_piece(file: &str, base: Offset, len: u64) -> Finding {
     let text = format!(
         "Splitting another segment creates one with the same base offset. Kafka would overwrite this segment ({}).",
@@ -212,10 +213,9 @@ pub(super) fn replaced_by_piece(file: &str, base: Offset, len: u64) -> Finding {
         .file(file)
         .offset(base)
         .loses(len, None)
-        .next(list_repairs())
+        .next(list_repairs_advice())
 }
 
-/// Returns the finding for segments that are kept after a truncated one.
 pub(super) fn later_segments_kept(base: Offset, end: Offset, next: Offset) -> Finding {
     let text = format!(
         "Only segment {base} is truncated, at offset {end}. The segments from offset {next} onward are kept, and Kafka \
@@ -225,7 +225,6 @@ pub(super) fn later_segments_kept(base: Offset, end: Offset, next: Offset) -> Fi
     Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).offset(end)
 }
 
-/// Returns the finding for a log that ends below its log start offset.
 pub(super) fn log_start_beyond_end(end: Offset, start: Offset, bytes: u64) -> Finding {
     let text = format!(
         "Kafka would delete all segments ({}): the log end offset {end} is below the checkpointed log start offset \
@@ -247,7 +246,6 @@ pub(super) fn refetched_from(leader: i32, end: Offset, high_watermark: Offset) -
     Finding::new(FindingCode::EndBelowHighWatermark, Severity::Routine, text).offset(end)
 }
 
-/// Returns the finding for a log that ends below its high watermark.
 pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> Finding {
     let text = format!(
         "After startup, this replica lacks acknowledged records: it ends at {end}, below the high watermark \
@@ -257,8 +255,8 @@ pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> F
 }
 
 /// Returns the note that a transaction is open at the new end of the log. It is no warning, because the leader may have
-/// the marker. The loss account knows that, and warns if needed.
-pub(super) fn open_at_cut(first: Offset) -> Finding {
+/// the marker. `LossAccount` knows whether it does, and warns if needed.
+pub(super) fn transaction_open_at_end(first: Offset) -> Finding {
     let text = format!("The transaction from offset {first} is open at the new end of the log.");
     Finding::new(FindingCode::HangingTransaction, Severity::Routine, text).offset(first)
 }

@@ -131,10 +131,11 @@ impl From<NotAFile> for Interrupt {
 /// The answers to the machine's needs.
 #[derive(Debug, Default)]
 pub(super) struct SuppliedFacts {
+    /// The contents by name. `None` stands for a file that has vanished since the listing.
     pub(super) files: HashMap<String, Option<Vec<u8>>>,
     pub(super) scans: HashMap<Offset, SegmentScan>,
-    /// The memory of the producer events in the scans that were put aside.
-    kept_bytes: usize,
+    /// The memory of the producer events in the scans that are kept for a later phase.
+    kept_event_bytes: usize,
     pub(super) replays: HashMap<ReplayRequest, ReplayedEvents>,
     pub(super) lookups: HashMap<LookupRequest, Position>,
     pub(super) walks: HashMap<WalkRequest, WalkedEnd>,
@@ -142,17 +143,14 @@ pub(super) struct SuppliedFacts {
     pub(super) splits: HashMap<SplitRequest, SegmentSplit>,
 }
 
+// A lookup that has no answer yet returns the `Need` for it as its error, so that `?` interrupts the phase.
 impl SuppliedFacts {
     pub(super) fn cut(&self, request: CutRequest) -> Result<&CutFound, Interrupt> {
         self.cuts.get(&request).ok_or(Interrupt::Need(Need::Cut(request)))
     }
 
-    /// Returns a file's bytes; `None` if it is gone from disk.
     pub(super) fn file(&self, file: &str) -> Result<Option<&[u8]>, Interrupt> {
-        match self.files.get(file) {
-            Some(bytes) => Ok(bytes.as_deref()),
-            None => Err(Interrupt::Need(Need::Read(file.to_owned()))),
-        }
+        self.files.get(file).map(Option::as_deref).ok_or_else(|| Interrupt::Need(Need::Read(file.to_owned())))
     }
 
     pub(super) fn scan(&self, base_offset: Offset) -> Option<&SegmentScan> {
@@ -176,7 +174,7 @@ impl SuppliedFacts {
     }
 
     /// Checks whether `need`, an item of [`Interrupt::Needs`], is answered.
-    pub(super) fn answers(&self, need: &Need) -> bool {
+    pub(super) fn has_answer(&self, need: &Need) -> bool {
         match need {
             Need::Read(file) => self.files.contains_key(file),
             Need::Lookup(request) => self.lookups.contains_key(request),
@@ -191,13 +189,14 @@ impl SuppliedFacts {
 
     /// Keeps a scan for a later phase, but drops its producer events once the kept ones exceed 5 MiB. That phase then
     /// reads them again.
-    pub(super) fn put_aside(&mut self, base_offset: Offset) {
-        const MAX_KEPT_BYTES: usize = 5 << 20;
+    pub(super) fn keep_scan(&mut self, base_offset: Offset) {
+        const MAX_KEPT_EVENT_BYTES: usize = 5 << 20;
         if let Some(scan) = self.scans.get_mut(&base_offset) {
-            if self.kept_bytes + scan.producer_bytes() > MAX_KEPT_BYTES {
-                (scan.producers, scan.signs.aborts) = (None, None);
+            if self.kept_event_bytes + scan.producer_bytes() > MAX_KEPT_EVENT_BYTES {
+                scan.producers = None;
+                scan.signs.aborts = None;
             }
-            self.kept_bytes += scan.producer_bytes();
+            self.kept_event_bytes += scan.producer_bytes();
         }
     }
 

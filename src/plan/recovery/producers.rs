@@ -1,5 +1,6 @@
 //! Simulates which producer snapshots Kafka's `ProducerStateManager` reads, removes and writes during a recovery. It
-//! works on the *virtual dir*, the in-memory model of the partition directory.
+//! changes only an in-memory model of the partition directory, and does no I/O. A function that lacks data returns an
+//! `Interrupt` with a `Need`. The caller reads that data into `SuppliedFacts`, and reruns the whole recovery *phase*.
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -17,21 +18,33 @@ use crate::terms::Offset;
 /// One instance of Kafka's `ProducerStateManager`. Each recovered segment has its own, and the log creates another at
 /// the end.
 #[derive(Debug, Clone)]
-pub(super) struct Producers<'a> {
+pub(super) struct ProducerManager<'a> {
     inputs: &'a RecoveryInputs,
     facts: &'a SuppliedFacts,
     pub(super) state: ProducerState,
-    /// The snapshots that this manager knows in addition to [`VirtualDir::snapshots`]. Listing those too for each
-    /// recovered segment would take quadratic time.
-    snapshots: BTreeSet<Offset>,
+    /// The snapshots that this manager knows besides `VirtualDir::snapshots`: misnamed ones, and those that it wrote or
+    /// listed itself. Copying that whole list here for each recovered segment would take quadratic time.
+    extra_snapshots: BTreeSet<Offset>,
     /// The offset up to which the state is known (`mapEndOffset`).
     pub(super) map_end: Offset,
-    snapshot_end: Offset,
+    last_snapshot_offset: Offset,
     /// The offset at which the state was last loaded: that of a snapshot, or the log start offset.
     pub(super) loaded_from: Offset,
 }
 
-/// Returns the offsets of the snapshot files in `dir`.
+/// The offsets of one segment whose batches are replayed. Without `to`, they reach the end of the segment.
+struct SegmentReplay {
+    base: Offset,
+    from: Offset,
+    to: Option<Offset>,
+}
+
+/// Returns where a rebuild up to `target` writes snapshots: at the last two base offsets and at `target`.
+fn offsets_to_snapshot(state: &RecoveryState, target: Offset) -> Vec<Offset> {
+    let last_bases: Vec<Offset> = state.segments.keys().rev().take(2).copied().collect();
+    last_bases.into_iter().rev().chain([target]).collect()
+}
+
 pub(super) fn list_snapshots(dir: &VirtualDir) -> Result<BTreeSet<Offset>, Interrupt> {
     let mut offsets = list_odd_snapshots(dir)?;
     offsets.extend(dir.snapshots(..));
@@ -40,14 +53,14 @@ pub(super) fn list_snapshots(dir: &VirtualDir) -> Result<BTreeSet<Offset>, Inter
 
 /// Returns the offsets of the snapshot files in `dir` that are not named as Kafka names them.
 fn list_odd_snapshots(dir: &VirtualDir) -> Result<BTreeSet<Offset>, Interrupt> {
-    dir.odd_snapshots()
+    dir.misnamed_snapshots()
         .map(|(name, offset)| {
             offset.ok_or_else(|| refused(format!("the file name {name} has no offset where Kafka expects one")))
         })
         .collect()
 }
 
-impl<'a> Producers<'a> {
+impl<'a> ProducerManager<'a> {
     pub(super) fn open(
         inputs: &'a RecoveryInputs,
         facts: &'a SuppliedFacts,
@@ -57,85 +70,96 @@ impl<'a> Producers<'a> {
             inputs,
             facts,
             state: ProducerState::default(),
-            snapshots: list_odd_snapshots(dir)?,
+            extra_snapshots: list_odd_snapshots(dir)?,
             map_end: Offset(0),
-            snapshot_end: Offset(0),
+            last_snapshot_offset: Offset(0),
             loaded_from: Offset(0),
         })
     }
 
     fn newest_snapshot(&self, dir: &VirtualDir) -> Option<Offset> {
-        dir.snapshots(..).next_back().max(self.snapshots.last().copied())
+        dir.snapshots(..).next_back().max(self.extra_snapshots.last().copied())
     }
 
     /// Writes a snapshot of the present state, if it is newer than the last (`takeSnapshot`).
     pub(super) fn take_snapshot(&mut self, dir: &mut VirtualDir) -> Result<(), Interrupt> {
-        if self.map_end <= self.snapshot_end {
+        if self.map_end <= self.last_snapshot_offset {
             return Ok(());
         }
         let bytes = producer_snapshot::encode(&self.state.snapshot());
         dir.write(&name_of(self.map_end, FileKind::Snapshot), StepContent::new(bytes))?;
-        self.snapshots.insert(self.map_end);
-        self.snapshot_end = self.map_end;
+        self.extra_snapshots.insert(self.map_end);
+        self.last_snapshot_offset = self.map_end;
         Ok(())
     }
 
-    /// Brings the state to `target` (`UnifiedLog.rebuildProducerState`): loads the newest usable snapshot and replays
-    /// the batches after it. Like Kafka, it writes snapshots at the last two base offsets and at `target`. After a
-    /// clean shutdown without any snapshot, it writes them empty and replays nothing.
+    /// Like `rebuild`. But if a cleanly closed log has no snapshot, Kafka writes empty ones and replays nothing.
+    pub(super) fn rebuild_after_clean_stop(
+        &mut self,
+        state: &mut RecoveryState,
+        log_start: Offset,
+        target: Offset,
+    ) -> Result<(), Interrupt> {
+        if self.newest_snapshot(&state.dir).is_some() {
+            return self.rebuild(state, log_start, target);
+        }
+        for offset in offsets_to_snapshot(state, target) {
+            self.map_end = offset;
+            self.take_snapshot(&mut state.dir)?;
+            state.empty_snapshots.insert(offset);
+        }
+        Ok(())
+    }
+
+    /// Brings the state to `target` (`UnifiedLog.rebuildProducerState`): loads the newest usable snapshot, replays the
+    /// batches after it, and writes new snapshots on the way.
     pub(super) fn rebuild(
         &mut self,
         state: &mut RecoveryState,
         log_start: Offset,
         target: Offset,
-        from_clean_stop: bool,
     ) -> Result<(), Interrupt> {
-        let bases: Vec<Offset> = state.segments.keys().rev().take(2).copied().collect();
-        let marks: Vec<Offset> = bases.iter().rev().copied().chain([target]).collect();
-        if from_clean_stop && self.newest_snapshot(&state.dir).is_none() {
-            for mark in marks {
-                self.map_end = mark;
-                self.take_snapshot(&mut state.dir)?;
-                state.empty_snapshots.insert(mark);
-            }
-            return Ok(());
-        }
-        let skips_scan = self.state.is_empty() && self.map_end >= target;
+        let snapshot_offsets = offsets_to_snapshot(state, target);
+        // Kafka skips the replay if the state was empty up to `target`, because a truncation cannot add a producer.
+        let had_no_producers = self.state.is_empty() && self.map_end >= target;
         self.truncate_and_reload(state, log_start, target)?;
-        if target > self.map_end && !skips_scan {
-            let holder = state.segments.range(..=target).next_back().map(|(base, _)| *base);
-            let scanned: Vec<Offset> = state.segments_from(self.map_end).take_while(|base| *base < target).collect();
-            let start = self.map_end.max(log_start);
-            let range = |base: Offset| (base.max(start), (holder == Some(base)).then_some(target));
-            self.request_replays(state, scanned.iter().map(|base| (*base, range(*base))))?;
-            for base in scanned {
-                let (from, to) = range(base);
-                self.map_end = from;
-                if marks.contains(&base) {
+        if target > self.map_end && !had_no_producers {
+            let replays = self.segments_to_replay(state, log_start, target);
+            self.request_replays(state, &replays)?;
+            for replay in &replays {
+                self.map_end = replay.from;
+                if snapshot_offsets.contains(&replay.base) {
                     self.take_snapshot(&mut state.dir)?;
                 }
-                let fail = |cause: &str| refused(format!("{}: {cause}", name_of(base, FileKind::Log)));
-                let replayed = self.replayed(state, base, from, to)?;
+                let fail = |cause: &str| refused(format!("{}: {cause}", name_of(replay.base, FileKind::Log)));
+                let replayed = self.replayed_events(state, replay)?;
                 if let Some(cause) = &replayed.fatal {
                     return Err(fail(cause));
                 }
-                self.state.apply_group(&replayed.events).map_err(|cause| fail(&cause))?;
+                self.state.apply_by_producer(&replayed.events).map_err(|cause| fail(&cause))?;
             }
         }
         self.map_end = target;
         self.take_snapshot(&mut state.dir)
     }
 
-    /// Requests the missing data of all `segments` at once, up to the first that Kafka cannot replay. The phase would
-    /// otherwise start again for each segment.
-    fn request_replays(
-        &self,
-        state: &RecoveryState,
-        segments: impl Iterator<Item = (Offset, (Offset, Option<Offset>))>,
-    ) -> Result<(), Interrupt> {
+    fn segments_to_replay(&self, state: &RecoveryState, log_start: Offset, target: Offset) -> Vec<SegmentReplay> {
+        let base_of_target = state.segments.range(..=target).next_back().map(|(base, _)| *base);
+        let start = self.map_end.max(log_start);
+        let replay = |base: Offset| SegmentReplay {
+            base,
+            from: base.max(start),
+            to: (base_of_target == Some(base)).then_some(target),
+        };
+        state.segments_from(self.map_end).take_while(|base| *base < target).map(replay).collect()
+    }
+
+    /// Requests the missing data of all `replays` at once, up to the first at which Kafka fails. The phase would
+    /// otherwise be rerun for each segment.
+    fn request_replays(&self, state: &RecoveryState, replays: &[SegmentReplay]) -> Result<(), Interrupt> {
         let mut needs: Vec<Need> = Vec::new();
-        for (base, (from, to)) in segments {
-            match self.replayed(state, base, from, to) {
+        for replay in replays {
+            match self.replayed_events(state, replay) {
                 Ok(replayed) if replayed.fatal.is_some() => break,
                 Ok(_) => {}
                 Err(Interrupt::Need(need)) => needs.push(need),
@@ -145,18 +169,12 @@ impl<'a> Producers<'a> {
         if needs.is_empty() { Ok(()) } else { Err(Interrupt::Needs(needs)) }
     }
 
-    fn replayed(
-        &self,
-        state: &RecoveryState,
-        base: Offset,
-        from: Offset,
-        to: Option<Offset>,
-    ) -> Result<&'a ReplayedEvents, Interrupt> {
-        let look_up = |offset| state.look_up(self.facts, base, offset);
+    fn replayed_events(&self, state: &RecoveryState, replay: &SegmentReplay) -> Result<&'a ReplayedEvents, Interrupt> {
+        let look_up = |offset| state.look_up(self.facts, replay.base, offset);
         self.facts.replay(ReplayRequest {
-            log: state.log_part(base),
-            from: look_up(from)?,
-            to: to.map(look_up).transpose()?,
+            log: state.log_location(replay.base),
+            from: look_up(replay.from)?,
+            to: replay.to.map(look_up).transpose()?,
             search: OffsetSearch::of(self.inputs.version),
         })
     }
@@ -168,16 +186,15 @@ impl<'a> Producers<'a> {
         log_start: Offset,
         log_end: Offset,
     ) -> Result<(), Interrupt> {
-        let is_kept = |offset: &Offset| *offset <= log_end && *offset > log_start;
-        let mut gone: Vec<Offset> = state.dir.snapshots(..=log_start).collect();
-        gone.extend(state.dir.snapshots((Excluded(log_end), Unbounded)));
-        for offset in gone {
+        let mut outside: Vec<Offset> = state.dir.snapshots(..=log_start).collect();
+        outside.extend(state.dir.snapshots((Excluded(log_end), Unbounded)));
+        for offset in outside {
             state.dir.remove(&name_of(offset, FileKind::Snapshot));
         }
-        self.snapshots.retain(is_kept);
+        self.extra_snapshots.retain(|offset| log_start < *offset && *offset <= log_end);
         if log_end == self.map_end {
             self.map_end = self.map_end.max(log_start);
-            self.snapshot_end = self.newest_snapshot(&state.dir).unwrap_or(log_start);
+            self.last_snapshot_offset = self.newest_snapshot(&state.dir).unwrap_or(log_start);
             return Ok(());
         }
         self.load_newest(state, log_start)
@@ -186,7 +203,7 @@ impl<'a> Producers<'a> {
     /// Loads the newest snapshot that decodes; removes those that do not (`loadFromSnapshot`).
     fn load_newest(&mut self, state: &mut RecoveryState, log_start: Offset) -> Result<(), Interrupt> {
         self.state.clear();
-        let mut corrupt = 0;
+        let mut corrupt_count = 0;
         let mut replayed = ReplayedBytes::default();
         while let Some(offset) = self.newest_snapshot(&state.dir) {
             let name = name_of(offset, FileKind::Snapshot);
@@ -194,8 +211,8 @@ impl<'a> Producers<'a> {
             let bytes = if let Some(VirtualFile::New(content)) = state.dir.get(&name) {
                 content.bytes.as_deref()
             } else {
-                let read = self.facts.file(&state.source_of(&name));
-                read.map_err(|need| with_older_snapshots(need, state, corrupt))?
+                let read = self.facts.file(&state.name_on_disk(&name));
+                read.map_err(|need| with_older_snapshots(need, state, corrupt_count))?
             };
             match producer_snapshot::decode(bytes.unwrap_or_default()) {
                 Ok(entries) => {
@@ -204,13 +221,13 @@ impl<'a> Producers<'a> {
                     }
                     self.state.load(&entries, self.inputs.now, self.inputs.producer_id_expiration_ms);
                     self.map_end = offset;
-                    self.snapshot_end = offset;
+                    self.last_snapshot_offset = offset;
                     self.loaded_from = offset;
                     return Ok(());
                 }
                 Err(error) => {
-                    corrupt += 1;
-                    self.snapshots.remove(&offset);
+                    corrupt_count += 1;
+                    self.extra_snapshots.remove(&offset);
                     state.dir.remove(&name);
                     let older = self.newest_snapshot(&state.dir);
                     let bytes = replayed.extend_to(state, older.unwrap_or(log_start));
@@ -221,18 +238,18 @@ impl<'a> Producers<'a> {
             }
         }
         self.map_end = log_start;
-        self.snapshot_end = log_start;
+        self.last_snapshot_offset = log_start;
         self.loaded_from = log_start;
         Ok(())
     }
 
     /// Removes snapshots that belong to no segment, except the highest if it is after the last segment's base offset
     /// (`removeStraySnapshots`).
-    pub(super) fn remove_stray(&mut self, state: &mut RecoveryState) -> Result<(), Interrupt> {
-        self.snapshots = list_snapshots(&state.dir)?;
+    pub(super) fn remove_stray_snapshots(&mut self, state: &mut RecoveryState) -> Result<(), Interrupt> {
+        self.extra_snapshots = list_snapshots(&state.dir)?;
         let last_base = state.segments.keys().next_back().copied();
         let mut strays: Vec<Offset> =
-            self.snapshots.iter().filter(|offset| !state.segments.contains_key(offset)).copied().collect();
+            self.extra_snapshots.iter().filter(|offset| !state.segments.contains_key(offset)).copied().collect();
         if let (Some(highest), Some(last_base)) = (strays.last(), last_base)
             && *highest >= last_base
         {
@@ -240,7 +257,7 @@ impl<'a> Producers<'a> {
         }
         for offset in strays {
             state.dir.remove(&name_of(offset, FileKind::Snapshot));
-            self.snapshots.remove(&offset);
+            self.extra_snapshots.remove(&offset);
         }
         Ok(())
     }
@@ -251,21 +268,20 @@ impl<'a> Producers<'a> {
             dir.remove(&name_of(*offset, FileKind::Snapshot));
         }
         self.state.clear();
-        self.snapshot_end = Offset(0);
+        self.last_snapshot_offset = Offset(0);
         self.map_end = start;
     }
 }
 
-/// Adds the `count` newest snapshots to a request. The phase starts again after each answer, so a run of corrupt
-/// snapshots must be read in growing batches.
+/// Adds the `count` newest snapshots to a read request. `count` is the number of corrupt ones so far, so the requests
+/// grow, and a long series of corrupt snapshots does not rerun the phase once for each.
 fn with_older_snapshots(interrupt: Interrupt, state: &RecoveryState, count: usize) -> Interrupt {
     let Interrupt::Need(first) = interrupt else {
         return interrupt;
     };
-    let names = state.dir.snapshots(..).rev().take(count);
-    let names = names.map(|offset| name_of(offset, FileKind::Snapshot));
+    let names = state.dir.snapshots(..).rev().take(count).map(|offset| name_of(offset, FileKind::Snapshot));
     let on_disk = names.filter(|name| matches!(state.dir.get(name), Some(VirtualFile::OnDisk { .. })));
-    let reads = on_disk.map(|name| Need::Read(state.source_of(&name)));
+    let reads = on_disk.map(|name| Need::Read(state.name_on_disk(&name)));
     Interrupt::Needs([first].into_iter().chain(reads).collect())
 }
 
@@ -278,10 +294,10 @@ struct ReplayedBytes {
 }
 
 impl ReplayedBytes {
+    /// Adds the segments from the offset `from` on that are not counted yet, and returns the new total.
     fn extend_to(&mut self, state: &RecoveryState, from: Offset) -> u64 {
         let counted = self.first;
-        let bases = state.segments_from(from);
-        for base in bases.take_while(|base| counted.is_none_or(|counted| *base < counted)) {
+        for base in state.segments_from(from).take_while(|base| counted.is_none_or(|counted| *base < counted)) {
             self.first = Some(self.first.map_or(base, |first| first.min(base)));
             self.bytes += state.segments.get(&base).map_or(0, |segment| segment.len);
         }
@@ -295,9 +311,6 @@ fn rebuild_text(older: Option<Offset>, log_start: Offset, bytes: u64) -> String 
         Some(offset) => format!("the snapshot at offset {offset}"),
         None => format!("the log start offset {log_start}"),
     };
-    format!(
-        "Kafka will delete the snapshot and rebuild the producer state from {source}, reading {} \
-         of segments.",
-        size_text(bytes)
-    )
+    let size = size_text(bytes);
+    format!("Kafka will delete the snapshot and rebuild the producer state from {source}, reading {size} of segments.")
 }

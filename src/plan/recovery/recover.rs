@@ -3,13 +3,16 @@
 //! A segment whose offsets span more than 2^31 is split into new segments, called *pieces*
 //! (`LogLoader.retryOnOffsetOverflow`, `LocalLog.splitOverflowedSegment`). All this is simulated on an in-memory model
 //! of the directory.
+//!
+//! No file is read here. If `self.facts` lacks a scan, a function returns `Interrupt::Need`, and the phase runs again
+//! once the caller has supplied that scan.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::finish::last_entry;
+use super::finish::last_index_entry;
 use super::need::{Interrupt, Need, ReplayRequest, ScanRequest, SegmentLocation, SplitRequest, refused};
-use super::producers::Producers;
+use super::producers::ProducerManager;
 use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
 use super::{Recovery, findings};
 use crate::format::file_name::FileKind;
@@ -26,38 +29,37 @@ use crate::terms::{Offset, Position};
 pub(super) const SCANS_AHEAD: usize = 32;
 
 /// The result of recovering a segment.
-pub(super) enum Recovered {
+pub(super) enum SegmentOutcome {
     /// The segment ends at its last valid batch.
-    Segment(LoadedSegment),
-    /// Kafka would empty the segment.
+    Recovered(LoadedSegment),
+    /// Offsets go backward at an index entry, so Kafka would empty the segment.
     OffsetsGoBack,
     /// A batch ends at this offset, which does not fit the segment.
     Overflow(Offset),
 }
 
 impl Recovery {
-    /// Recovers the unflushed segment `base`. If it is truncated, the later segments are deleted, unless the decision
-    /// keeps them.
-    pub(super) fn recover_next(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
+    /// Recovers the unflushed segment `base`. If it is truncated, the later segments are deleted, unless the operator
+    /// has chosen to keep them (`OnLoss::CutHere`).
+    pub(super) fn recover_unflushed(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
         let Some(&LoadedSegment { len, .. }) = state.segments.get(&base) else {
             state.phase = RecoveryPhase::Finish;
             return Ok(());
         };
-        let truncated = match self.recover_segment(state, base, len)? {
-            Recovered::Segment(segment) => {
+        let is_truncated = match self.recover_segment(state, base, len)? {
+            SegmentOutcome::Recovered(segment) => {
                 state.segments.insert(base, segment);
                 segment.len < len
             }
-            Recovered::OffsetsGoBack => {
+            SegmentOutcome::OffsetsGoBack => {
                 self.empty_segment(state, base)?;
                 len > 0
             }
-            Recovered::Overflow(last_offset) => return self.split_segment(state, base, last_offset),
+            SegmentOutcome::Overflow(last_offset) => return self.split_segment(state, base, last_offset),
         };
-        let keeps_later = self.inputs.on_loss == OnLoss::CutHere;
-        if truncated && keeps_later {
-            self.note_kept_later(state, base);
-        } else if truncated {
+        if is_truncated && self.inputs.on_loss == OnLoss::CutHere {
+            self.report_kept_later_segments(state, base);
+        } else if is_truncated {
             self.drop_later_segments(state, base)?;
             state.phase = RecoveryPhase::Finish;
             return Ok(());
@@ -67,70 +69,71 @@ impl Recovery {
         Ok(())
     }
 
-    /// Reads one segment in full and applies what recovery does with it.
+    /// Scans one segment of `len` bytes, truncates it after its last valid batch, rebuilds its indexes, and writes a
+    /// producer snapshot at its end.
     pub(super) fn recover_segment(
         &self,
         state: &mut RecoveryState,
         base: Offset,
         len: u64,
-    ) -> Result<Recovered, Interrupt> {
-        let scan = self.scan(state, base)?;
+    ) -> Result<SegmentOutcome, Interrupt> {
+        let scan = self.scan_with_read_ahead(state, base)?;
         let log_start = self.inputs.log_start_or_zero();
-        let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
-        producers.rebuild(state, log_start, base, false)?;
-        let aborted = self.apply_events(state, &mut producers, scan, len)?;
+        let mut producers = ProducerManager::open(&self.inputs, &self.facts, &state.dir)?;
+        producers.rebuild(state, log_start, base)?;
+        let aborted = self.apply_producer_events(state, &mut producers, scan, len)?;
+        // Kafka 2 adds no leader epochs from a segment that it scans because of its index.
         let skips_epochs = self.is_kafka_2() && matches!(state.phase, RecoveryPhase::Load(_));
         if !skips_epochs {
             for entry in &scan.epochs {
-                let known = state.epochs.latest();
-                if known < Some(entry.epoch) {
+                let latest_before = state.epochs.latest();
+                if latest_before < Some(entry.epoch) {
                     Arc::make_mut(&mut state.epochs).on_recovered_batch(*entry);
                 }
-                state.adds_epochs |= state.epochs.latest() != known;
+                state.adds_epochs |= state.epochs.latest() != latest_before;
             }
         }
-        state.note_scan(scan);
+        state.record_scan(scan);
         if let ScanStop::Fatal { cause } = &scan.stop {
             let file = name_of(base, FileKind::Log);
             let position = scan.valid_up_to;
             return Err(refused(format!("{file} at byte {position}: {cause}")));
         }
-        let txn = name_of(base, FileKind::TxnIndex);
-        if state.dir.contains(&txn) || !aborted.is_empty() {
-            state.dir.write(&txn, StepContent::new(txn_index::encode(&aborted)))?;
+        let txn_name = name_of(base, FileKind::TxnIndex);
+        if state.dir.contains(&txn_name) || !aborted.is_empty() {
+            state.dir.write(&txn_name, StepContent::new(txn_index::encode(&aborted)))?;
         }
-        // If the damage is in one place, the segment can be truncated there.
+        // Kafka empties a segment whose offsets go back. `CutHere` keeps the batches before the damage instead.
         let cuts_here = self.inputs.on_loss == OnLoss::CutHere && scan.valid_up_to.0 < scan.file_len;
         match scan.stop {
-            ScanStop::OffsetsGoBack { .. } if cuts_here => {}
-            ScanStop::OffsetsGoBack { .. } => return Ok(Recovered::OffsetsGoBack),
-            ScanStop::OffsetOverflow { last_offset } => return Ok(Recovered::Overflow(last_offset)),
+            ScanStop::OffsetsGoBack { .. } if !cuts_here => return Ok(SegmentOutcome::OffsetsGoBack),
+            ScanStop::OffsetOverflow { last_offset } => return Ok(SegmentOutcome::Overflow(last_offset)),
             _ => {}
         }
         if scan.valid_up_to.0 < len {
-            self.note_cut(state, scan);
+            self.report_truncation(state, scan);
         }
         state.dir.truncate(&name_of(base, FileKind::Log), scan.valid_up_to.0);
-        put_index(state, &name_of(base, FileKind::Index), &scan.offset_index)?;
-        put_index(state, &name_of(base, FileKind::TimeIndex), &scan.time_index)?;
+        write_index(state, &name_of(base, FileKind::Index), &scan.offset_index)?;
+        write_index(state, &name_of(base, FileKind::TimeIndex), &scan.time_index)?;
         producers.take_snapshot(&mut state.dir)?;
-        Ok(Recovered::Segment(LoadedSegment {
+        Ok(SegmentOutcome::Recovered(LoadedSegment {
             len: scan.valid_up_to.0.min(len),
-            next_offset: self.trusts_end(scan).then_some(scan.next_offset),
+            next_offset: self.kafka_finds_same_end(scan).then_some(scan.next_offset),
         }))
     }
 
     /// Returns the scan of a segment, or requests it together with the upcoming ones.
-    fn scan(&self, state: &RecoveryState, base: Offset) -> Result<&SegmentScan, Interrupt> {
+    fn scan_with_read_ahead(&self, state: &RecoveryState, base: Offset) -> Result<&SegmentScan, Interrupt> {
         if let Some(scan) = self.facts.scan(base) {
             return Ok(scan);
         }
         let mut unflushed = Vec::new();
-        if !self.inputs.is_clean() && !self.is_delete {
-            let point = self.inputs.recovery_point_or_zero();
-            let after = |offset: Offset| state.log_files.partition_point(|(base, _)| *base <= offset);
+        if !self.inputs.is_clean() && !self.is_marked_for_deletion {
+            let recovery_point = self.inputs.recovery_point_or_zero();
+            let index_after = |offset: Offset| state.log_files.partition_point(|(base, _)| *base <= offset);
             // The segment that holds the recovery point is the first unflushed one.
-            let first = after(base).max(after(point).saturating_sub(1));
+            let first = index_after(base).max(index_after(recovery_point).saturating_sub(1));
             let bases = state.log_files.iter().skip(first).map(|(base, _)| *base);
             unflushed.extend(bases.filter(|base| self.facts.scan(*base).is_none()).take(self.scans_ahead));
         }
@@ -138,63 +141,61 @@ impl Recovery {
         Err(Interrupt::Need(Need::Scan(requests.collect())))
     }
 
+    /// Returns the request to scan a segment, or `None` if the recovery itself has created it.
     pub(super) fn scan_request(&self, state: &RecoveryState, base_offset: Offset) -> Option<ScanRequest> {
         let file = name_of(base_offset, FileKind::Log);
         state.dir.source(&file)?;
-        let side = |kind| state.dir.source(&name_of(base_offset, kind)).map(str::to_owned);
+        let index_file = |kind| state.dir.source(&name_of(base_offset, kind)).map(str::to_owned);
         Some(ScanRequest {
             base_offset,
-            log: state.log_part(base_offset),
-            offset_index_file: side(FileKind::Index),
-            time_index_file: side(FileKind::TimeIndex),
+            log: state.log_location(base_offset),
+            offset_index_file: index_file(FileKind::Index),
+            time_index_file: index_file(FileKind::TimeIndex),
             limits: self.inputs.config.limits(),
         })
     }
 
     /// Applies a scanned segment's events batch by batch; returns the aborted transactions.
-    fn apply_events(
+    fn apply_producer_events(
         &self,
         state: &RecoveryState,
-        producers: &mut Producers<'_>,
+        producers: &mut ProducerManager<'_>,
         scan: &SegmentScan,
         len: u64,
     ) -> Result<Vec<AbortedTxn>, Interrupt> {
         let file = name_of(scan.base_offset, FileKind::Log);
+        // A scan may have dropped its events to save memory. Then the whole segment is replayed for them.
         let events = if let Some(events) = &scan.producers {
             events
         } else {
-            let mut log = state.log_part(scan.base_offset);
+            let mut log = state.log_location(scan.base_offset);
             log.len = scan.valid_up_to.0.min(len);
-            let request = ReplayRequest {
-                log,
-                from: OffsetLookup { offset: Offset(i64::MIN), position: Position(0) },
-                to: None,
-                search: OffsetSearch::LastOffset,
-            };
-            &self.facts.replay(request)?.events
+            let from = OffsetLookup { offset: Offset(i64::MIN), position: Position(0) };
+            &self.facts.replay(ReplayRequest { log, from, to: None, search: OffsetSearch::LastOffset })?.events
         };
+        // The producer state is then known up to the last valid batch of magic 2 (Kafka's `mapEndOffset`).
         if let Some(end) = scan.producer_end {
             producers.map_end = end;
         }
+        // The events may be only a summary, which does not show every abort. The scan then lists the aborts itself.
         if let Some(aborts) = scan.summarized_aborts() {
             return producers.state.apply_summary(events, aborts).map_err(|cause| refused(format!("{file}: {cause}")));
         }
         let mut aborted: Vec<AbortedTxn> = Vec::new();
         for event in events {
             producers.state.apply(event, &mut aborted).map_err(|cause| refused(format!("{file}: {cause}")))?;
-            if let [.., before, last] = aborted.as_slice()
-                && last.last_offset <= before.last_offset
+            if let [.., previous, last] = aborted.as_slice()
+                && last.last_offset <= previous.last_offset
             {
                 return Err(refused(format!("{file}: the end offsets of aborted transactions go backward")));
             }
         }
-
         Ok(aborted)
     }
 
-    /// Returns whether Kafka finds the same end offset as the scan. It may not if offsets go backward (4.1 and later),
-    /// or if it must decompress messages of magic 0 or 1 (4.0 and later).
-    fn trusts_end(&self, scan: &SegmentScan) -> bool {
+    /// Returns whether Kafka finds the same end offset as the scan. It may not if offsets go backward (`BaseOffset`,
+    /// 4.1 and later), or if it must decompress `wrappers`, the compressed messages of magic 0 or 1 (4.0 and later).
+    fn kafka_finds_same_end(&self, scan: &SegmentScan) -> bool {
         match OffsetSearch::of(self.inputs.version) {
             OffsetSearch::LastOffset => true,
             OffsetSearch::LastOffsetThenBase => scan.wrappers == 0,
@@ -225,6 +226,7 @@ impl Recovery {
     /// Removes the segments after a truncated one, with their indexes and snapshots.
     fn drop_later_segments(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
         let later: Vec<(Offset, u64)> = state.segments_after(base).collect();
+        // The segments are scanned only to count the records that are lost with them.
         let missing: Vec<_> = later
             .iter()
             .filter(|(base, len)| *len > 0 && self.facts.scan(*base).is_none())
@@ -241,6 +243,7 @@ impl Recovery {
                 state.loss.segments += 1;
             }
             state.findings.push(finding);
+            // Kafka 2 leaves the segment's producer snapshot, and later releases delete it.
             if self.is_kafka_2() {
                 state.remove_segment_files(later_base);
             } else {
@@ -251,17 +254,18 @@ impl Recovery {
     }
 
     /// Reports the offset gap between a truncated segment and the next one, which is kept.
-    fn note_kept_later(&self, state: &mut RecoveryState, base: Offset) {
+    fn report_kept_later_segments(&self, state: &mut RecoveryState, base: Offset) {
         let next = state.segments_after(base).next();
         if let (Some((next, _)), Some(scan)) = (next, self.facts.scan(base)) {
             state.findings.push(findings::later_segments_kept(base, scan.next_offset, next));
+            // This plan loses nothing here. The entry only records that Kafka would delete the later segments.
             state.loss.add(LossReason::LaterSegments, 0, Some(0));
         }
     }
 
-    fn note_cut(&self, state: &mut RecoveryState, scan: &SegmentScan) {
+    fn report_truncation(&self, state: &mut RecoveryState, scan: &SegmentScan) {
         let file = name_of(scan.base_offset, FileKind::Log);
-        state.findings.push(findings::cut(scan, &file, &self.inputs.config));
+        state.findings.push(findings::truncated_tail(scan, &file, &self.inputs.config));
         if let Some(tail) = &scan.tail
             && tail.may_hold_good_batches()
         {
@@ -279,11 +283,11 @@ impl Recovery {
         last_offset: Offset,
     ) -> Result<(), Interrupt> {
         let file = name_of(base, FileKind::Log);
-        let source = state.log_part(base);
+        let source = state.log_location(base);
         let Some(scan) = self.facts.scan(base) else {
             return Err(refused(format!("{file} was not read (a bug in krescue)")));
         };
-        self.check_overflow(&source, scan, last_offset)?;
+        self.check_can_split(&source, scan, last_offset)?;
         let split = self.facts.split(SplitRequest {
             log: source.clone(),
             limits: self.inputs.config.limits(),
@@ -303,29 +307,35 @@ impl Recovery {
         }
         let was_loaded = state.segments.contains_key(&base);
         state.findings.push(findings::split(&file, &split.pieces));
-        note_replaced(state, base, &split.pieces);
+        report_overwritten_segments(state, base, &split.pieces);
         // Kafka marks a loaded segment for deletion, including its snapshot if no piece starts at its base offset. A
         // segment that is not loaded yet is only overwritten by a piece of the same name, or else stays.
-        match (was_loaded, bases.contains(&base)) {
-            (true, false) => state.remove_segment(base),
-            (true, true) => state.dir.remove(&name_of(base, FileKind::TxnIndex)),
-            (false, false) => self.keep_whole(state, scan)?,
-            (false, true) => {}
+        let has_piece_at_base = bases.contains(&base);
+        if was_loaded && has_piece_at_base {
+            state.dir.remove(&name_of(base, FileKind::TxnIndex));
+        } else if was_loaded {
+            state.remove_segment(base);
+        } else if !has_piece_at_base {
+            self.keep_beside_pieces(state, scan)?;
         }
         state.summaries.remove(base);
         for piece in &split.pieces {
-            place_piece(state, &source, piece, was_loaded)?;
+            add_piece(state, &source, piece)?;
+            if was_loaded {
+                state.segments.insert(piece.base_offset, LoadedSegment { len: piece.len, next_offset: None });
+            }
         }
         state.split_bases.insert(base);
+        // The scans of these names describe the files from before the split, so they are discarded.
         state.stale_scans.extend(bases.into_iter().chain([base]));
         if was_loaded {
-            state.phase = self.after_load(state);
+            state.phase = self.phase_after_load(state);
         } else {
             let loaded: Vec<Offset> = state.segments.keys().copied().collect();
             for base in loaded {
                 state.segments.remove(base);
             }
-            state.list_logs();
+            state.list_log_files();
             state.phase = RecoveryPhase::Load(0);
         }
         Ok(())
@@ -333,39 +343,34 @@ impl Recovery {
 
     /// Keeps a segment next to its pieces, with the partly rebuilt indexes that Kafka leaves: at full size, with the
     /// new entries over the old bytes (`AbstractIndex.reset`).
-    fn keep_whole(&self, state: &mut RecoveryState, scan: &SegmentScan) -> Result<(), Interrupt> {
+    fn keep_beside_pieces(&self, state: &mut RecoveryState, scan: &SegmentScan) -> Result<(), Interrupt> {
         let size = usize::try_from(self.inputs.config.segment_index_bytes).unwrap_or(0);
-        for (kind, entry_len, begun) in [
+        for (kind, entry_len, partial) in [
             (FileKind::Index, offset_index::ENTRY_LEN, &scan.offset_index),
             (FileKind::TimeIndex, time_index::ENTRY_LEN, &scan.time_index),
         ] {
             let name = name_of(scan.base_offset, kind);
-            let mut bytes = index_entries(begun).to_vec();
-            let old = self.bytes(state, &name)?;
+            let mut bytes = index_entries(partial).to_vec();
+            let old = self.file_bytes(state, &name)?;
             bytes.extend_from_slice(old.get(bytes.len()..).unwrap_or_default());
             bytes.resize(size / entry_len * entry_len, 0);
             state.dir.write(&name, StepContent::new(bytes))?;
         }
         let file = name_of(scan.base_offset, FileKind::Log);
-        state.findings.push(findings::kept_whole(&file));
+        state.findings.push(findings::original_kept_after_split(&file));
         Ok(())
     }
 
     /// Checks that the last batch is out of range too. Kafka splits only in that case, and otherwise fails to start.
-    fn check_overflow(
-        &self,
-        source: &SegmentLocation,
-        scan: &SegmentScan,
-        last_offset: Offset,
-    ) -> Result<(), Interrupt> {
+    fn check_can_split(&self, log: &SegmentLocation, scan: &SegmentScan, last_offset: Offset) -> Result<(), Interrupt> {
         let base = scan.base_offset;
-        let lookup = last_entry(index_entries(&scan.offset_index), base);
-        let walked = self.walk(source.clone(), lookup, WalkUntil::End)?;
+        let lookup = last_index_entry(index_entries(&scan.offset_index), base);
+        let walked = self.walk_headers(log.clone(), lookup, WalkUntil::End)?;
         let end = walked.next_offset.unwrap_or(base);
-        let last = end.0.wrapping_sub(1).wrapping_sub(base.0);
+        let relative_last = end.0.wrapping_sub(1).wrapping_sub(base.0);
         let cause = match &walked.fatal {
             Some(cause) => cause.as_str(),
-            None if (0..=i64::from(i32::MAX)).contains(&last) || end <= base => {
+            None if (0..=i64::from(i32::MAX)).contains(&relative_last) || end <= base => {
                 "that offset is out of range for this segment, but the last batch is in range"
             }
             None => return Ok(()),
@@ -378,7 +383,7 @@ impl Recovery {
     }
 }
 
-fn put_index(state: &mut RecoveryState, name: &str, index: &RebuiltIndex) -> Result<(), Interrupt> {
+fn write_index(state: &mut RecoveryState, name: &str, index: &RebuiltIndex) -> Result<(), Interrupt> {
     match index {
         RebuiltIndex::Bytes(bytes) => state.dir.write(name, StepContent::new(bytes.clone()))?,
         RebuiltIndex::Stored { len, sha256 } => {
@@ -398,7 +403,7 @@ fn index_entries(index: &RebuiltIndex) -> &[u8] {
 }
 
 /// Records the loss of segments that a piece overwrites. Kafka does not check what they contain.
-fn note_replaced(state: &mut RecoveryState, base: Offset, pieces: &[SplitPiece]) {
+fn report_overwritten_segments(state: &mut RecoveryState, base: Offset, pieces: &[SplitPiece]) {
     for piece in pieces.iter().filter(|piece| piece.base_offset != base) {
         let name = name_of(piece.base_offset, FileKind::Log);
         let len = state.dir.get(&name).map_or(0, VirtualFile::len);
@@ -411,21 +416,13 @@ fn note_replaced(state: &mut RecoveryState, base: Offset, pieces: &[SplitPiece])
     }
 }
 
-fn place_piece(
-    state: &mut RecoveryState,
-    source: &SegmentLocation,
-    piece: &SplitPiece,
-    was_loaded: bool,
-) -> Result<(), Interrupt> {
+/// Creates the files of a piece from its range of the split segment `source`.
+fn add_piece(state: &mut RecoveryState, source: &SegmentLocation, piece: &SplitPiece) -> Result<(), Interrupt> {
     let base = piece.base_offset;
     let start = source.start + piece.start;
-    state.dir.take_part(&name_of(base, FileKind::Log), &source.file, start, piece.len)?;
+    state.dir.set_to_range(&name_of(base, FileKind::Log), &source.file, start, piece.len)?;
     for (kind, bytes) in [(FileKind::Index, &piece.offset_index), (FileKind::TimeIndex, &piece.time_index)] {
         state.dir.write(&name_of(base, kind), StepContent::new(bytes.clone()))?;
-    }
-    let segment = LoadedSegment { len: piece.len, next_offset: None };
-    if was_loaded {
-        state.segments.insert(base, segment);
     }
     state.pieces.insert(base);
     state.summaries.insert(base, SegmentSummary::unread(base, piece.len));

@@ -1,11 +1,12 @@
-//! The mutable state of one log's simulated recovery, with rollback.
+//! The mutable state of the state machine that simulates Kafka's recovery of one log, with rollback.
 //!
 //! A phase of the recovery that lacks data is rolled back to its `mark`, and runs again once the caller has read the
-//! data. The *virtual dir* is the in-memory model of the partition directory, with the changes so far.
+//! data.
 
 use std::collections::BTreeSet;
 use std::mem::swap;
 use std::ops::Bound::{Excluded, Unbounded};
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::need::{Interrupt, LookupRequest, SegmentLocation, SuppliedFacts};
@@ -35,11 +36,9 @@ pub(super) struct RecoveryLoss {
 
 impl RecoveryLoss {
     pub(super) fn add(&mut self, reason: LossReason, bytes: u64, records: Option<u64>) {
-        self.records = match (self.reasons.is_empty(), self.records, records) {
-            (true, _, records) => records,
-            (false, Some(known), Some(more)) => Some(known + more),
-            _ => None,
-        };
+        // One unknown count makes the total unknown.
+        let records_so_far = if self.reasons.is_empty() { Some(0) } else { self.records };
+        self.records = records_so_far.zip(records).map(|(so_far, more)| so_far + more);
         self.reasons.push(reason);
         self.bytes += bytes;
     }
@@ -64,7 +63,6 @@ pub(super) enum RecoveryPhase {
     Finish,
     /// Drops planned writes whose bytes are already on disk.
     Compare,
-    /// The plan is complete.
     Done,
 }
 
@@ -72,17 +70,19 @@ pub(super) enum RecoveryPhase {
 #[derive(Debug, Clone, Default)]
 pub(super) struct RecoveryState {
     pub(super) phase: RecoveryPhase,
+    /// The in-memory model of the partition directory, with the changes so far.
     pub(super) dir: VirtualDir,
+    /// The base offset and the name of each `.log`, in the order of loading.
     pub(super) log_files: Arc<[(Offset, String)]>,
     pub(super) segments: UndoMap<Offset, LoadedSegment>,
     pub(super) epochs: Arc<LeaderEpochs>,
     /// Whether a scanned segment had an epoch that the epoch file lacked.
     pub(super) adds_epochs: bool,
-    /// The snapshots that the log's own producer state manager listed when it was made.
+    /// The snapshots that Kafka listed before it loaded the segments. Only these are deleted with their segments.
     pub(super) listed_snapshots: Arc<BTreeSet<Offset>>,
     /// The snapshots on disk that producers were loaded from.
     pub(super) loaded_snapshots: BTreeSet<Offset>,
-    /// The snapshots without producers that a clean load of a log without snapshots makes.
+    /// The empty snapshots that Kafka writes if a cleanly closed log has no snapshot.
     pub(super) empty_snapshots: BTreeSet<Offset>,
     pub(super) findings: Vec<Finding>,
     pub(super) loss: RecoveryLoss,
@@ -90,32 +90,32 @@ pub(super) struct RecoveryState {
     pub(super) log_start_offset: Option<Offset>,
     pub(super) log_end_offset: Option<Offset>,
     pub(super) scan_bytes: u64,
-    /// The result of the requested truncation.
     pub(super) truncation: Option<Truncation>,
-    /// The first unflushed segment, where there is one to read.
-    pub(super) first_read: Option<Offset>,
+    /// The segment at which Kafka's scan from the recovery point begins, or `None` if there is no such scan.
+    pub(super) first_unflushed: Option<Offset>,
     /// The last segment, if the whole log is deleted because it ends below its log start offset.
-    pub(super) deleted_last: Option<Offset>,
-    /// Swaps that belong to an incomplete set.
-    pub(super) invalid_swaps: BTreeSet<String>,
-    /// The offsets, from inclusive to exclusive, whose files a completed swap replaces.
-    pub(super) swap_range: Option<(Offset, Offset)>,
+    pub(super) deleted_last_base: Option<Offset>,
+    /// The `.swap` files that Kafka deletes, because their compaction or split had not written all its files.
+    pub(super) incomplete_swaps: BTreeSet<String>,
+    /// The offsets whose files a completed swap replaces.
+    pub(super) swap_range: Option<Range<Offset>>,
     /// The segments that are scanned on opening, each with the kind of its missing or corrupt index.
-    pub(super) repaired: UndoMap<Offset, FileKind>,
-    /// Bases of segments that were split.
+    pub(super) scanned_on_open: UndoMap<Offset, FileKind>,
+    /// The base offsets of the segments that were split because their offsets span more than 2^31.
     pub(super) split_bases: BTreeSet<Offset>,
-    /// Bases of the segments that splits made.
+    /// The base offsets of the segments that those splits made.
     pub(super) pieces: BTreeSet<Offset>,
+    /// The segments whose scans a split in this phase has made obsolete.
     pub(super) stale_scans: Vec<Offset>,
-    /// The last file that was compared with the disk.
-    pub(super) compared: Option<String>,
+    /// The last file that the `Compare` phase has compared with the disk.
+    pub(super) last_compared: Option<String>,
 }
 
 /// A copy of the small parts of a [`RecoveryState`]. The large parts keep their own undo logs.
 #[derive(Debug)]
 pub(super) struct RollbackPoint {
     small_parts: RecoveryState,
-    findings: usize,
+    finding_count: usize,
 }
 
 impl RecoveryState {
@@ -123,7 +123,7 @@ impl RecoveryState {
         Self { dir, ..Self::default() }
     }
 
-    /// Returns a scratch state with the same files and segments.
+    /// Returns a state with the same files and segments, for a trial whose changes are thrown away.
     pub(super) fn scratch_copy(&self) -> Self {
         Self { segments: self.segments.clone(), ..Self::new(self.dir.clone()) }
     }
@@ -137,12 +137,12 @@ impl RecoveryState {
         self.dir.mark();
         self.segments.mark();
         self.summaries.mark();
-        self.repaired.mark();
+        self.scanned_on_open.mark();
         let mut large_parts = Self::default();
         self.swap_large_parts(&mut large_parts);
         let small_parts = self.clone();
         self.swap_large_parts(&mut large_parts);
-        RollbackPoint { small_parts, findings: self.findings.len() }
+        RollbackPoint { small_parts, finding_count: self.findings.len() }
     }
 
     /// Reverts all changes since `mark`, which must be the latest one. Findings are append-only.
@@ -150,8 +150,8 @@ impl RecoveryState {
         self.dir.roll_back();
         self.segments.roll_back();
         self.summaries.roll_back();
-        self.repaired.roll_back();
-        self.findings.truncate(mark.findings);
+        self.scanned_on_open.roll_back();
+        self.findings.truncate(mark.finding_count);
         self.swap_large_parts(&mut mark.small_parts);
         *self = mark.small_parts;
     }
@@ -160,7 +160,7 @@ impl RecoveryState {
         swap(&mut self.dir, &mut other.dir);
         swap(&mut self.segments, &mut other.segments);
         swap(&mut self.summaries, &mut other.summaries);
-        swap(&mut self.repaired, &mut other.repaired);
+        swap(&mut self.scanned_on_open, &mut other.scanned_on_open);
         swap(&mut self.findings, &mut other.findings);
     }
 
@@ -176,12 +176,11 @@ impl RecoveryState {
     }
 
     /// Lists the `.log` files, in the order in which they are loaded.
-    pub(super) fn list_logs(&mut self) {
-        let log_file = |name: &str| Some((PartitionFile::parse(name).offset_if(FileKind::Log)?, name.to_owned()));
+    pub(super) fn list_log_files(&mut self) {
+        let log_file = |name: &str| Some((PartitionFile::parse(name).offset_of_kind(FileKind::Log)?, name.to_owned()));
         self.log_files = self.dir.names().filter_map(log_file).collect();
     }
 
-    /// Removes a segment's `.log` and its indexes.
     pub(super) fn remove_segment_files(&mut self, base: Offset) {
         self.segments.remove(base);
         for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
@@ -189,7 +188,7 @@ impl RecoveryState {
         }
     }
 
-    /// Removes a segment's files, and its snapshot if the log's producer state manager had listed it.
+    /// Removes a segment's files, and its snapshot if that is one of the `listed_snapshots`.
     pub(super) fn remove_segment(&mut self, base: Offset) {
         self.remove_segment_files(base);
         if self.listed_snapshots.contains(&base) {
@@ -199,18 +198,16 @@ impl RecoveryState {
     }
 
     /// Returns whether a split segment is still part of the log, other than as its own first piece.
-    pub(super) fn keeps_whole(&self) -> bool {
-        let mut replaced_by_none = self.split_bases.difference(&self.pieces);
-        replaced_by_none.any(|base| self.segments.contains_key(base))
+    pub(super) fn keeps_split_original(&self) -> bool {
+        self.split_bases.difference(&self.pieces).any(|base| self.segments.contains_key(base))
     }
 
-    /// Returns the name on disk of a file of the virtual dir.
-    pub(super) fn source_of(&self, name: &str) -> String {
+    /// Returns the name that the file `name` has on disk, before any planned rename.
+    pub(super) fn name_on_disk(&self, name: &str) -> String {
         self.dir.source(name).unwrap_or(name).to_owned()
     }
 
-    /// Returns the location of a segment's `.log` bytes on disk.
-    pub(super) fn log_part(&self, base: Offset) -> SegmentLocation {
+    pub(super) fn log_location(&self, base: Offset) -> SegmentLocation {
         let name = name_of(base, FileKind::Log);
         match self.dir.get(&name) {
             Some(VirtualFile::OnDisk { source, start, len }) => {
@@ -221,7 +218,8 @@ impl RecoveryState {
         }
     }
 
-    /// Looks an offset up in a segment's offset index.
+    /// Looks up `offset` in the offset index of segment `base`, as the changes so far have left that index. An index on
+    /// disk is searched by the caller, so this returns `Interrupt` until `facts` has the answer.
     pub(super) fn look_up(
         &self,
         facts: &SuppliedFacts,
@@ -241,8 +239,8 @@ impl RecoveryState {
         Ok(OffsetLookup { offset, position })
     }
 
-    /// Records the result of a scan in the segment's summary.
-    pub(super) fn note_scan(&mut self, scan: &SegmentScan) {
+    /// Puts a scan into its segment's summary. A segment that is scanned twice counts once in `scan_bytes`.
+    pub(super) fn record_scan(&mut self, scan: &SegmentScan) {
         let Some(&SegmentSummary { bytes, scanned, .. }) = self.summaries.get(&scan.base_offset) else {
             return;
         };
@@ -254,7 +252,6 @@ impl RecoveryState {
     }
 }
 
-/// Returns the name of a segment's file.
 pub(super) fn name_of(base_offset: Offset, kind: FileKind) -> String {
     segment_file_name(base_offset, kind)
 }

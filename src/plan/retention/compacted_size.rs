@@ -32,7 +32,6 @@ enum CompactedPart {
 }
 
 impl CompactedPart {
-    /// Returns the part that segment `index` is in.
     fn of(log: &LogFacts, dirty: &DirtyPart, index: usize) -> Self {
         match log.segments.get(index + 1) {
             None => Self::Active,
@@ -127,7 +126,7 @@ pub(crate) struct CauseShare {
     pub(crate) bytes: u64,
     /// The number of offsets in those segments.
     offsets: u64,
-    /// The bytes by which the causes are ranked. A tombstone is small, so it weighs as much as the record it may delete.
+    /// The bytes by which the causes are ranked. A tombstone weighs as much as the record that it may delete.
     weight: u64,
 }
 
@@ -157,7 +156,7 @@ impl IgnoredLimits {
     }
 
     /// Returns those that were set for this topic. A broker's limit is meant for other topics, so it is not misleading.
-    pub(crate) fn of_topic(log: &RetainedLog) -> Self {
+    pub(crate) fn set_on_topic(log: &RetainedLog) -> Self {
         let is_own = |source| matches!(source, ConfigSource::Topic | ConfigSource::WhatIf);
         let all = Self::of(log);
         Self {
@@ -166,7 +165,6 @@ impl IgnoredLimits {
         }
     }
 
-    /// Returns the names of the settings.
     pub(crate) fn names(self) -> Vec<&'static str> {
         let limits = [(self.time, "retention.ms"), (self.size, "retention.bytes")];
         limits.into_iter().filter_map(|(is_ignored, name)| is_ignored.then_some(name)).collect()
@@ -183,15 +181,15 @@ pub(crate) struct CompactedSize {
 
 impl CompactedSize {
     /// Returns `None` unless the partition is known to be compacted and has a segment.
-    pub(crate) fn of(log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
-        let dirty = judged.dirty?;
+    pub(crate) fn explain(log: &RetainedLog, verdicts: &LogRetention) -> Option<Self> {
+        let dirty = verdicts.dirty?;
         if !is_compacted(log) {
             return None;
         }
         let facts = &log.facts;
-        let has_new_keys = log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys);
+        let has_new_keys = log.limits.evidence.kept_share.is_some_and(KeptShare::has_mostly_new_keys);
         let mut causes: Vec<CauseShare> = Vec::new();
-        for (index, (segment, retention)) in facts.segments.iter().zip(&judged.segments).enumerate() {
+        for (index, (segment, retention)) in facts.segments.iter().zip(&verdicts.segments).enumerate() {
             if retention.verdict == RetentionVerdict::Delete || segment.bytes == 0 {
                 continue;
             }
@@ -211,21 +209,20 @@ impl CompactedSize {
                 None => causes.push(CauseShare { cause, bytes: segment.bytes, offsets, weight: 0 }),
             }
         }
-        weigh(&mut causes);
-        let least = facts.bytes() / LISTED_DIVISOR;
-        causes.retain(|share| share.bytes.max(share.weight) >= least);
+        set_weights(&mut causes);
+        let min_listed = facts.bytes() / LISTED_DIVISOR;
+        causes.retain(|share| share.bytes.max(share.weight) >= min_listed);
         causes.order_by_key(|share| Reverse(share.weight));
         Some(Self { parts: PartBytes::of(facts, &dirty), causes })
     }
 
-    /// Replaces estimates with what a read of the keys has counted, unless the size of the partition has changed since.
+    /// Replaces estimates with what a read of the keys has counted, unless the size has changed by over a tenth since.
     pub(crate) fn with_keys(mut self, keys: Option<KeyBytes>) -> Self {
         let size = self.parts.cleaned + self.parts.dirty + self.parts.active;
-        let Some(keys) = keys.filter(|keys| keys.all() > 0 && keys.all().abs_diff(size) <= size / LISTED_DIVISOR)
-        else {
-            return self;
-        };
-        if keys.all() - keys.live < keys.all() / LISTED_DIVISOR {
+        let is_current = |keys: &KeyBytes| keys.total() > 0 && keys.total().abs_diff(size) <= size / LISTED_DIVISOR;
+        let Some(keys) = keys.filter(is_current) else { return self };
+        let is_nearly_all_live = keys.total() - keys.live < keys.total() / LISTED_DIVISOR;
+        if is_nearly_all_live {
             // No run of the cleaner would help. A cleaner that cannot run is still worth knowing about.
             self.causes.retain(|share| share.cause != SizeCause::NewKeys && !share.cause.is_routine());
             let live = CauseShare { cause: SizeCause::NewKeys, bytes: keys.live, offsets: 0, weight: keys.live };
@@ -264,7 +261,7 @@ impl KeyBytes {
         self.overwritten + self.deleted
     }
 
-    pub(crate) fn all(self) -> u64 {
+    pub(crate) fn total(self) -> u64 {
         self.live + self.removable() + self.other
     }
 }
@@ -316,8 +313,9 @@ fn active_cause(log: &LogFacts, dirty: &DirtyPart) -> SizeCause {
     }
 }
 
-/// Sets the weights. Each newer record may replace a cleaned one, so weight moves from the cleaned part to small records.
-fn weigh(causes: &mut [CauseShare]) {
+/// Sets the weights. Each record outside the cleaned part may replace a cleaned one, so it weighs at least the cleaned
+/// part's average bytes per offset. The cleaned part loses the weight that the other causes gain.
+fn set_weights(causes: &mut [CauseShare]) {
     let cleaned = causes.iter().find(|share| share.cause.is_of_cleaned_part()).copied();
     let (cleaned_bytes, cleaned_offsets) = cleaned.map_or((0, 0), |share| (share.bytes, share.offsets));
     let mut moved: u64 = 0;

@@ -1,7 +1,7 @@
 //! Computes for every segment of a log its retention *verdict* and the reason: deleted, kept, compacted, or *held*,
 //! which means that a limit selects the segment but something, such as the high watermark, blocks that.
 //!
-//! It simulates Kafka's retention passes, to find how many of the oldest segments each rule deletes. It also predicts
+//! It simulates Kafka's retention pass, to find how many of the oldest segments each rule deletes. It also predicts
 //! which segments the log cleaner compacts next (`LogCleanerManager.grabFilthiestCompactedLog`, `cleanableOffsets`).
 
 use super::facts::{LogFacts, SegmentFacts};
@@ -20,23 +20,23 @@ const PASSED_OVER_MS: i64 = 3_600_000;
 /// Evaluates every segment as the broker's retention pass would at `now`. A limit that is only assumed deletes nothing.
 pub fn plan_retention(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> LogRetention {
     let assumed = apply_limits(log, limits, now);
-    if limits.evidence.is_sufficient() {
+    if limits.evidence.are_limits_known() {
         return assumed;
     }
-    hold_unproven(log, apply_limits(log, &limits.only_known(), now), &assumed)
+    hold_assumed_deletions(log, apply_limits(log, &limits.only_known(), now), &assumed)
 }
 
 fn apply_limits(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> LogRetention {
     let dirty = limits.policy.compacts().then(|| CompactionFacts { log, limits, now }.dirty_part()).flatten();
-    let passes = Passes { log, limits, now, is_compacted_first: dirty.is_some_and(|dirty| dirty.is_due) };
-    let victims = passes.run();
+    let pass = RetentionPass { log, limits, now, is_compacted_first: dirty.is_some_and(|dirty| dirty.is_due) };
+    let deleted = pass.run();
     let excess = i128::from(log.bytes()) - i128::from(limits.retention_bytes);
-    Evaluator { passes, victims, dirty, blocker: None, last_to_expire: None, excess }.run()
+    Evaluator { pass, deleted, dirty, blocker: None, last_to_expire: None, excess }.run()
 }
 
 /// Combines the verdicts under the known limits with those under the assumed ones. A segment that only an assumed limit
 /// would delete is held.
-fn hold_unproven(log: &LogFacts, mut known: LogRetention, assumed: &LogRetention) -> LogRetention {
+fn hold_assumed_deletions(log: &LogFacts, mut known: LogRetention, assumed: &LogRetention) -> LogRetention {
     use RetentionReason::{RetentionUnknown, Size, Time, Unlimited};
     use RetentionVerdict::{Delete, Held, Keep};
     let mut totals = RetentionTotals { next_day: known.totals.next_day, ..RetentionTotals::default() };
@@ -55,10 +55,10 @@ fn hold_unproven(log: &LogFacts, mut known: LogRetention, assumed: &LogRetention
     LogRetention { totals, ..known }
 }
 
-/// Gives each segment of one log its verdict, oldest first. `victims` says how many of them retention deletes.
+/// Gives each segment of one log its verdict, oldest first. `deleted` says how many of them retention deletes.
 struct Evaluator<'a> {
-    passes: Passes<'a>,
-    victims: Victims,
+    pass: RetentionPass<'a>,
+    deleted: DeletedCounts,
     dirty: Option<DirtyPart>,
     /// The index of the first segment that is kept, and the reason. It blocks the deletion of later ones.
     blocker: Option<(usize, RetentionReason)>,
@@ -70,30 +70,30 @@ struct Evaluator<'a> {
 
 impl Evaluator<'_> {
     fn run(mut self) -> LogRetention {
-        let Passes { log, limits, now, .. } = self.passes;
-        let count = self.victims.count();
-        let tomorrow = Passes { now: Timestamp(now.0.saturating_add(DAY_MS)), ..self.passes };
+        let RetentionPass { log, limits, now, .. } = self.pass;
+        let count = self.deleted.count();
+        let tomorrow = RetentionPass { now: Timestamp(now.0.saturating_add(DAY_MS)), ..self.pass };
         let count_tomorrow = tomorrow.run().count();
         let mut totals = RetentionTotals::default();
         let mut segments = Vec::with_capacity(log.segments.len());
         for (index, segment) in log.segments.iter().enumerate() {
             self.excess -= i128::from(segment.bytes);
-            let mut judged = self.segment(index);
+            let mut retention = self.evaluate_segment(index);
             if index >= count {
                 self.last_to_expire = self.last_to_expire.max(Some((segment.largest_timestamp, index)));
-                self.wait_for_older(index, &mut judged);
+                self.note_older_blocker(index, &mut retention);
             }
-            totals.add(judged.verdict, segment.freed);
+            totals.add(retention.verdict, segment.freed);
             if index >= count && index < count_tomorrow {
                 totals.next_day.add(segment.freed);
             }
-            segments.push(judged);
+            segments.push(retention);
         }
         let rolls_at = log.active_since.map(|since| Timestamp(since.0.saturating_add(limits.segment_ms)));
         let deletes_all = count > 0 && count == log.segments.len();
         LogRetention {
             segments,
-            log_start_offset: self.passes.log_start_after(count),
+            log_start_offset: self.pass.log_start_after(count),
             rolls_at: if deletes_all { log.log_end_offset } else { None },
             active_rolls_at: rolls_at,
             active_rolls_from: rolls_at.map(|at| Timestamp(at.0.saturating_sub(limits.max_jitter_ms()))),
@@ -103,26 +103,26 @@ impl Evaluator<'_> {
     }
 
     /// Sets `held_by` of a kept segment to the older one that will still block its deletion when it passes its limit.
-    fn wait_for_older(&self, index: usize, judged: &mut SegmentRetention) {
+    fn note_older_blocker(&self, index: usize, retention: &mut SegmentRetention) {
         use RetentionReason::{HighWatermark, NotUploaded, Size, Time};
-        if judged.verdict != RetentionVerdict::Keep {
+        if retention.verdict != RetentionVerdict::Keep {
             return;
         }
-        let older = match (judged.reason, self.blocker, self.last_to_expire) {
+        let older = match (retention.reason, self.blocker, self.last_to_expire) {
             (Time, _, Some((_, older))) if older < index => {
-                judged.changes_at = self.changes_at(older, judged.verdict);
+                retention.changes_at = self.changes_at(older, retention.verdict);
                 older
             }
             (Time | Size, Some((older, HighWatermark | NotUploaded)), _) => older,
             _ => return,
         };
-        judged.held_by = self.passes.log.segments.get(older).map(|segment| segment.base_offset);
+        retention.held_by = self.pass.log.segments.get(older).map(|segment| segment.base_offset);
     }
 
-    fn segment(&mut self, index: usize) -> SegmentRetention {
+    fn evaluate_segment(&mut self, index: usize) -> SegmentRetention {
         let over_bytes = self.over_bytes();
         let (verdict, reason, held_by) = self.decide(index, over_bytes);
-        let by_time = self.passes.is_expired(index);
+        let by_time = self.pass.is_expired(index);
         let by_size = over_bytes.is_some_and(|over| over >= 0);
         let also = match reason {
             RetentionReason::Size if by_time => Some(RetentionReason::Time),
@@ -137,34 +137,35 @@ impl Evaluator<'_> {
     /// first segment that stays becomes the `blocker` of all later ones.
     fn decide(&mut self, index: usize, over_bytes: Option<i64>) -> (RetentionVerdict, RetentionReason, Option<Offset>) {
         use RetentionVerdict::{Delete, Held, Keep};
-        if let Some(reason) = self.victims.reason(index) {
+        if let Some(reason) = self.deleted.reason(index) {
             return (Delete, reason, None);
         }
-        let limits = self.passes.limits;
-        if !limits.is_visited() {
+        let limits = self.pass.limits;
+        // Only the log cleaner applies retention to a compacted log, and it is disabled or has given up on this one.
+        if !limits.gets_retention_pass() {
             let reason =
                 if limits.cleaner_enabled { RetentionReason::CleanerGaveUp } else { RetentionReason::CleanerOff };
             return (Held, reason, None);
         }
-        let wanted = self.wanted(index, over_bytes);
-        let future = self.is_future(index);
+        let is_selected = self.is_selected(index, over_bytes);
+        let is_future = self.is_future(index);
         let (verdict, reason) = match self.blocker {
             // Without a blocker, this is the oldest segment that stays, so the cause is in the segment itself.
-            None if wanted && !self.passes.is_committed(index) => (Held, RetentionReason::HighWatermark),
-            None if wanted && !self.passes.may_leave_local(index) => (Held, RetentionReason::NotUploaded),
-            None if future => (Held, RetentionReason::FutureTimestamp),
-            Some((_, RetentionReason::FutureTimestamp)) if wanted => (Held, RetentionReason::FutureTimestamp),
-            Some(_) if wanted && !self.passes.is_committed(index) => (Held, RetentionReason::HighWatermark),
-            Some((_, reason @ RetentionReason::NotUploaded)) if wanted => (Held, reason),
-            Some(_) if wanted => (Held, RetentionReason::OlderSegment),
+            None if is_selected && !self.pass.is_committed(index) => (Held, RetentionReason::HighWatermark),
+            None if is_selected && !self.pass.may_leave_local(index) => (Held, RetentionReason::NotUploaded),
+            None if is_future => (Held, RetentionReason::FutureTimestamp),
+            Some((_, RetentionReason::FutureTimestamp)) if is_selected => (Held, RetentionReason::FutureTimestamp),
+            Some(_) if is_selected && !self.pass.is_committed(index) => (Held, RetentionReason::HighWatermark),
+            Some((_, reason @ RetentionReason::NotUploaded)) if is_selected => (Held, reason),
+            Some(_) if is_selected => (Held, RetentionReason::OlderSegment),
             _ => (Keep, self.keep_reason(index)),
         };
         let waits_for_older = verdict == Held && reason != RetentionReason::HighWatermark;
-        let older = self.blocker.and_then(|(older, _)| self.passes.log.segments.get(older));
+        let older = self.blocker.and_then(|(older, _)| self.pass.log.segments.get(older));
         let held_by = if waits_for_older { older.map(|segment| segment.base_offset) } else { None };
         self.blocker.get_or_insert((index, reason));
         if verdict == Keep
-            && let Some((verdict, reason)) = self.by_cleaner(index)
+            && let Some((verdict, reason)) = self.cleaner_verdict(index)
         {
             return (verdict, reason, None);
         }
@@ -172,10 +173,10 @@ impl Evaluator<'_> {
     }
 
     /// Returns whether a rule selects the segment for deletion, ignoring anything that blocks it.
-    fn wanted(&self, index: usize, over_bytes: Option<i64>) -> bool {
-        let by_size = over_bytes.is_some_and(|over| over >= 0) && !self.passes.is_compacted_first;
-        let by_limits = self.passes.limits.deletes() && (self.passes.is_expired(index) || by_size);
-        (by_limits || self.passes.is_before_log_start(index)) && !self.passes.is_empty_active(index)
+    fn is_selected(&self, index: usize, over_bytes: Option<i64>) -> bool {
+        let by_size = over_bytes.is_some_and(|over| over >= 0) && !self.pass.is_compacted_first;
+        let by_limits = self.pass.limits.deletes() && (self.pass.is_expired(index) || by_size);
+        (by_limits || self.pass.is_before_log_start(index)) && !self.pass.is_empty_active(index)
     }
 
     /// Returns whether a time limit applies and the segment's largest timestamp is in the future.
@@ -183,34 +184,38 @@ impl Evaluator<'_> {
     /// A record that arrives while the files are read is a little ahead too, and so is one from a producer with a fast
     /// clock. Such a timestamp counts only if it keeps an expired segment.
     fn is_future(&self, index: usize) -> bool {
-        let has_time_limit = self.passes.limits.deletes() && self.passes.limits.retention_ms >= 0;
-        let ahead_ms = -self.passes.age_ms(index).unwrap_or(0);
-        if !has_time_limit || ahead_ms <= 0 {
+        let ahead_ms = -self.pass.age_ms(index).unwrap_or(0);
+        if self.time_limit_ms().is_none() || ahead_ms <= 0 {
             return false;
         }
-        ahead_ms > i128::from(USUAL_SKEW_MS) || self.passes.is_expired(index + 1)
+        ahead_ms > i128::from(USUAL_SKEW_MS) || self.pass.is_expired(index + 1)
     }
 
     fn keep_reason(&self, index: usize) -> RetentionReason {
-        let limits = self.passes.limits;
-        let is_active = index + 1 == self.passes.log.segments.len();
-        let over_size = self.passes.budget(self.victims.count()).is_some_and(|over| over > 0);
-        match () {
-            () if is_active => RetentionReason::Active,
-            () if !limits.deletes() => RetentionReason::Policy,
-            () if over_size && index == self.victims.count() => RetentionReason::Size,
-            () if limits.retention_ms >= 0 => RetentionReason::Time,
-            () if limits.retention_bytes >= 0 => RetentionReason::Size,
-            () => RetentionReason::Unlimited,
+        let limits = self.pass.limits;
+        let is_active = index + 1 == self.pass.log.segments.len();
+        let over_size = self.pass.excess_bytes(self.deleted.count()).is_some_and(|over| over > 0);
+        if is_active {
+            RetentionReason::Active
+        } else if !limits.deletes() {
+            RetentionReason::Policy
+        } else if over_size && index == self.deleted.count() {
+            RetentionReason::Size
+        } else if limits.retention_ms >= 0 {
+            RetentionReason::Time
+        } else if limits.retention_bytes >= 0 {
+            RetentionReason::Size
+        } else {
+            RetentionReason::Unlimited
         }
     }
 
     /// Returns the cleaner's verdict on a segment that retention keeps, or `None` if the log is not compacted.
-    fn by_cleaner(&self, index: usize) -> Option<(RetentionVerdict, RetentionReason)> {
+    fn cleaner_verdict(&self, index: usize) -> Option<(RetentionVerdict, RetentionReason)> {
         use RetentionReason::{Active, Compacted, DirtyRatio, HighWatermark, OpenTransaction};
         use RetentionVerdict::{Compact, Held, Keep};
         let dirty = self.dirty?;
-        let segments = &self.passes.log.segments;
+        let segments = &self.pass.log.segments;
         let Some(next) = segments.get(index + 1) else { return Some((Keep, Active)) };
         if segments.get(index)?.base_offset >= dirty.first_uncleanable {
             let is_blocked = matches!(dirty.limited_by, OpenTransaction | HighWatermark);
@@ -219,28 +224,29 @@ impl Evaluator<'_> {
         Some(if next.base_offset <= dirty.first_dirty { (Keep, Compacted) } else { (Compact, DirtyRatio) })
     }
 
+    /// Returns `retention.ms`, if it is set and the policy deletes.
+    fn time_limit_ms(&self) -> Option<i64> {
+        let limits = self.pass.limits;
+        (limits.deletes() && limits.retention_ms >= 0).then_some(limits.retention_ms)
+    }
+
     fn over_ms(&self, index: usize) -> Option<i64> {
-        let limit = self.passes.limits.retention_ms;
-        if limit < 0 || !self.passes.limits.deletes() {
-            return None;
-        }
-        let age = self.passes.age_ms(index)?;
-        Some(clamp(age - i128::from(limit)))
+        let limit = self.time_limit_ms()?;
+        Some(clamp(self.pass.age_ms(index)? - i128::from(limit)))
     }
 
     fn over_bytes(&self) -> Option<i64> {
-        let limited = self.passes.limits.retention_bytes >= 0 && self.passes.limits.deletes();
+        let limited = self.pass.limits.retention_bytes >= 0 && self.pass.limits.deletes();
         limited.then(|| clamp(self.excess))
     }
 
     /// Returns when the segment passes the time limit. Kafka requires it to be strictly older than the limit.
     fn changes_at(&self, index: usize, verdict: RetentionVerdict) -> Option<Timestamp> {
-        let limit = self.passes.limits.retention_ms;
-        let deletes = self.passes.limits.deletes() && limit >= 0;
-        let segment = self.passes.log.segments.get(index)?;
+        let limit = self.time_limit_ms()?;
+        let segment = self.pass.log.segments.get(index)?;
         let at = segment.largest_timestamp.0.saturating_add(limit).saturating_add(1);
-        let is_pending = verdict != RetentionVerdict::Delete && at > self.passes.now.0;
-        (deletes && is_pending).then_some(Timestamp(at))
+        let is_pending = verdict != RetentionVerdict::Delete && at > self.pass.now.0;
+        is_pending.then_some(Timestamp(at))
     }
 }
 
@@ -250,31 +256,31 @@ fn clamp(value: i128) -> i64 {
 
 /// The number of segments that each rule deletes, from the oldest: `before_start`, then `over_size`, then `expired`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-struct Victims {
+struct DeletedCounts {
     before_start: usize,
     over_size: usize,
     expired: usize,
 }
 
-impl Victims {
+impl DeletedCounts {
     fn count(self) -> usize {
         self.before_start + self.over_size + self.expired
     }
 
     /// Returns the rule that deletes segment `index`, if any.
     fn reason(self, index: usize) -> Option<RetentionReason> {
-        match index {
-            _ if index < self.before_start => Some(RetentionReason::LogStart),
-            _ if index < self.before_start + self.over_size => Some(RetentionReason::Size),
-            _ if index < self.count() => Some(RetentionReason::Time),
-            _ => None,
+        if index < self.before_start {
+            return Some(RetentionReason::LogStart);
         }
+        if index < self.before_start + self.over_size {
+            return Some(RetentionReason::Size);
+        }
+        (index < self.count()).then_some(RetentionReason::Time)
     }
 }
 
-/// The inputs of the retention passes over one log at one time.
 #[derive(Clone, Copy)]
-struct Passes<'a> {
+struct RetentionPass<'a> {
     log: &'a LogFacts,
     limits: &'a RetentionLimits,
     now: Timestamp,
@@ -282,45 +288,41 @@ struct Passes<'a> {
     is_compacted_first: bool,
 }
 
-impl Passes<'_> {
-    /// Runs the passes in Kafka's order; each begins at the first segment that the one before left.
-    fn run(&self) -> Victims {
-        let mut victims = Victims::default();
-        if !self.limits.is_visited() {
-            return victims;
+impl RetentionPass<'_> {
+    /// Applies the rules in Kafka's order; each begins at the first segment that the one before left.
+    fn run(&self) -> DeletedCounts {
+        let mut deleted = DeletedCounts::default();
+        if !self.limits.gets_retention_pass() {
+            return deleted;
         }
-        victims.before_start = self.take(0, |index| self.is_before_log_start(index));
+        deleted.before_start = self.count_deleted(0, |index| self.is_before_log_start(index));
         if !self.limits.deletes() {
-            return victims;
+            return deleted;
         }
-        let first = victims.count();
+        let first = deleted.count();
         if !self.is_compacted_first
-            && let Some(mut budget) = self.budget(first)
+            && let Some(mut excess) = self.excess_bytes(first)
         {
-            victims.over_size = self.take(first, |index| {
-                budget -= self.bytes(index);
-                budget >= 0
+            deleted.over_size = self.count_deleted(first, |index| {
+                excess -= self.bytes(index);
+                excess >= 0
             });
         }
-        victims.expired = self.take(victims.count(), |index| self.is_expired(index));
-        victims
+        deleted.expired = self.count_deleted(deleted.count(), |index| self.is_expired(index));
+        deleted
     }
 
     /// Returns how many consecutive segments from `first` are deleted by `rule`.
-    fn take(&self, first: usize, mut rule: impl FnMut(usize) -> bool) -> usize {
-        (first..self.log.segments.len())
-            .take_while(|index| {
-                self.is_committed(*index)
-                    && rule(*index)
-                    && !self.is_empty_active(*index)
-                    && self.may_leave_local(*index)
-            })
-            .count()
+    fn count_deleted(&self, first: usize, mut rule: impl FnMut(usize) -> bool) -> usize {
+        let is_deleted = |index: &usize| {
+            self.is_committed(*index) && rule(*index) && !self.is_empty_active(*index) && self.may_leave_local(*index)
+        };
+        (first..self.log.segments.len()).take_while(is_deleted).count()
     }
 
     /// Returns by how many bytes the segments from `first` exceed the size limit. Returns `None` if they are below it
     /// or there is no limit.
-    fn budget(&self, first: usize) -> Option<i128> {
+    fn excess_bytes(&self, first: usize) -> Option<i128> {
         let limit = i128::from(self.limits.retention_bytes);
         let total: i128 = (first..self.log.segments.len()).map(|index| self.bytes(index)).sum();
         (limit >= 0 && total >= limit).then_some(total - limit)
@@ -407,17 +409,17 @@ impl CompactionFacts<'_> {
         };
         let limit_base = floor(first_uncleanable.min(active.base_offset));
         let from = floor(first_dirty.min(limit_base));
-        let clean_bytes = self.between(Offset(i64::MIN), first_dirty).map(|segment| segment.bytes).sum::<u64>();
-        let dirty_bytes = self.between(from, limit_base).map(|segment| segment.bytes).sum::<u64>();
+        let clean_bytes: u64 = self.segments_between(Offset(i64::MIN), first_dirty).map(|segment| segment.bytes).sum();
+        let dirty_bytes = self.segments_between(from, limit_base).map(|segment| segment.bytes).sum::<u64>();
         let ratio = float(dirty_bytes) / float(clean_bytes.saturating_add(dirty_bytes).max(1));
-        let overdue = dirty_bytes > 0 && self.is_overdue(first_dirty, limit_base);
+        let is_overdue = dirty_bytes > 0 && self.is_overdue(first_dirty, limit_base);
         let is_dirty = ratio > self.limits.min_cleanable_dirty_ratio;
-        let is_due = is_dirty || overdue;
-        let spans = self.spans(from, limit_base);
-        let map = u64::try_from(self.limits.cleaner_map_keys).unwrap_or(0);
+        let is_due = is_dirty || is_overdue;
+        let spans = self.offset_spans(from, limit_base);
+        let map_keys = u64::try_from(self.limits.cleaner_map_keys).unwrap_or(0);
         Some(DirtyPart {
             dirty_offsets: spans.iter().sum(),
-            is_dense: map > 0 && spans.iter().any(|span| *span > map),
+            is_dense: map_keys > 0 && spans.iter().any(|span| *span > map_keys),
             is_passed_over: is_dirty && self.is_passed_over(from, limit_base),
             clean_bytes,
             dirty_bytes,
@@ -430,25 +432,23 @@ impl CompactionFacts<'_> {
     }
 
     /// Returns the segments whose base offset is at least `from` and below `limit`.
-    fn between(&self, from: Offset, limit: Offset) -> impl Iterator<Item = &SegmentFacts> {
+    fn segments_between(&self, from: Offset, limit: Offset) -> impl Iterator<Item = &SegmentFacts> {
         self.log.segments.iter().filter(move |segment| (from..limit).contains(&segment.base_offset))
     }
 
     /// Returns how many offsets each dirty segment spans.
-    fn spans(&self, from: Offset, limit: Offset) -> Vec<u64> {
+    fn offset_spans(&self, from: Offset, limit: Offset) -> Vec<u64> {
         let segments = self.log.segments.iter().enumerate();
-        segments
-            .filter(|(_, segment)| segment.base_offset >= from && segment.base_offset < limit)
-            .filter_map(|(index, segment)| {
-                let next = self.log.next_offset(index)?;
-                u64::try_from(next.0.saturating_sub(segment.base_offset.0)).ok()
-            })
-            .collect()
+        let dirty = segments.filter(|(_, segment)| (from..limit).contains(&segment.base_offset));
+        let spans = dirty.filter_map(|(index, segment)| {
+            u64::try_from(self.log.next_offset(index)?.0.saturating_sub(segment.base_offset.0)).ok()
+        });
+        spans.collect()
     }
 
     /// Returns whether the cleaner wrote the dir's checkpoint long after this log became due.
     fn is_passed_over(&self, from: Offset, limit: Offset) -> bool {
-        let newest = self.between(from, limit).map(|segment| segment.largest_timestamp).max();
+        let newest = self.segments_between(from, limit).map(|segment| segment.largest_timestamp).max();
         // The last dirty segment was closed when the active one began, and could be compacted after the lag.
         let lag = self.limits.min_compaction_lag_ms;
         let due = newest.max(self.log.active_since).map(|at| Timestamp(at.0.saturating_add(lag)));
@@ -475,10 +475,9 @@ impl CompactionFacts<'_> {
         }
         let lag = i128::from(self.limits.min_compaction_lag_ms);
         if lag > 0 {
-            let too_young = segments
-                .iter()
-                .filter(|segment| segment.base_offset >= first_dirty)
-                .find(|segment| i128::from(segment.largest_timestamp.0) > i128::from(self.now.0) - lag);
+            let mut dirty = segments.iter().filter(|segment| segment.base_offset >= first_dirty);
+            let too_young =
+                dirty.find(|segment| i128::from(segment.largest_timestamp.0) > i128::from(self.now.0) - lag);
             if let Some(segment) = too_young {
                 lower(segment.base_offset, RetentionReason::CompactionLag);
             }
@@ -489,7 +488,7 @@ impl CompactionFacts<'_> {
     /// Returns whether a dirty record is older than `max.compaction.lag.ms`, judging by segment timestamps.
     fn is_overdue(&self, first_dirty: Offset, limit: Offset) -> bool {
         let lag = self.limits.max_compaction_lag_ms;
-        let timestamps = self.between(first_dirty, limit).map(|segment| segment.largest_timestamp.0);
+        let timestamps = self.segments_between(first_dirty, limit).map(|segment| segment.largest_timestamp.0);
         let oldest = timestamps.filter(|timestamp| *timestamp > 0).min();
         oldest.is_some_and(|oldest| i128::from(self.now.0) - i128::from(oldest) > i128::from(lag))
     }
@@ -601,7 +600,7 @@ mod tests {
         let log = log(&[(1_000_000, 0), (1_000_000, 0), (1_000_000, 0), (800_000, 0)]);
         for (limit, deleted) in [(2_500_000, 1), (2_800_000, 1), (2_800_001, 0), (0, 4)] {
             let judged = plan_retention(&log, &limits(-1, limit), Timestamp(NOW));
-            assert_eq!(judged.deleted(), deleted, "{limit}");
+            assert_eq!(judged.deleted_count(), deleted, "{limit}");
         }
         let judged = plan_retention(&log, &limits(-1, 2_500_000), Timestamp(NOW));
         assert_eq!(judged.segments[1].over_bytes, Some(-700_000));
@@ -705,7 +704,7 @@ mod tests {
         let starts = "delete log_start";
         assert_eq!(judge(&log, &tiered), [starts, starts, held, "keep active"]);
         // An empty policy deletes nothing, unless the topic is tiered: then the local limits still count.
-        tiered.policy = CleanupPolicy::Nothing;
+        tiered.policy = CleanupPolicy::KeepAll;
         assert_eq!(judge(&log, &tiered)[2], held);
         tiered.tiered = false;
         assert_eq!(judge(&log, &tiered)[2], "keep policy");
@@ -748,7 +747,7 @@ mod tests {
         both.policy = CleanupPolicy::CompactDelete;
         let judged = plan_retention(&log, &both, Timestamp(NOW));
         assert_eq!(judged.segments[0].reason, RetentionReason::Time);
-        assert_eq!(judged.deleted(), 2);
+        assert_eq!(judged.deleted_count(), 2);
         both.retention_ms = -1;
         let judged = plan_retention(&log, &both, Timestamp(NOW));
         assert_eq!(labels(&judged)[0], "compact dirty_ratio");
@@ -759,10 +758,10 @@ mod tests {
         let log = log(&[(100, 3 * DAY), (100, 2 * DAY), (100, DAY), (100, 0)]);
         let limits = limits(7 * DAY, -1);
         let judged = plan_retention(&log, &limits, Timestamp(NOW));
-        assert_eq!(judged.deleted(), 0);
+        assert_eq!(judged.deleted_count(), 0);
         let overrides = WhatIf { retention_ms: Some(DAY + DAY / 2), retention_bytes: None };
         let judged = plan_retention(&log, &limits.what_if(overrides), Timestamp(NOW));
-        assert_eq!(judged.deleted(), 2);
+        assert_eq!(judged.deleted_count(), 2);
         assert_eq!(judged.totals.next_day.segments, 1);
         assert_eq!(judged.segments[0].over_ms, Some(DAY + DAY / 2));
         assert_eq!(judged.segments[3].changes_at, Some(Timestamp(NOW + DAY + DAY / 2 + 1)));
@@ -777,7 +776,7 @@ mod tests {
         let unknown = ["held retention_unknown", "keep retention_unknown"];
         assert_eq!(labels(&judged), ["delete size", unknown[0], unknown[1], "keep active"]);
         assert_eq!(judged.log_start_offset, Offset(1000));
-        assert_eq!((judged.deleted(), judged.totals.held.segments), (1, 1));
+        assert_eq!((judged.deleted_count(), judged.totals.held.segments), (1, 1));
         assert_eq!(judged.segments[1].over_ms, None);
     }
 

@@ -36,7 +36,6 @@ pub struct SegmentFacts {
 }
 
 impl SegmentFacts {
-    /// Returns the one of a log's `segments` that has this base offset.
     pub(crate) fn find(segments: &[Self], base_offset: Offset) -> Option<&Self> {
         segments.get(segments.binary_search_by_key(&base_offset, |segment| segment.base_offset).ok()?)
     }

@@ -39,17 +39,15 @@ pub struct RetainedLog {
 }
 
 impl RetainedLog {
-    /// Returns the setting that gives the time limit.
     pub(crate) fn time_setting(&self) -> &LogConfigValue<i64> {
         self.setting(&self.config.local_retention_ms, &self.config.retention_ms)
     }
 
-    /// Returns the setting that gives the size limit.
     pub(crate) fn size_setting(&self) -> &LogConfigValue<i64> {
         self.setting(&self.config.local_retention_bytes, &self.config.retention_bytes)
     }
 
-    /// A tiered log follows its local limit, unless that is −2 or a what-if value replaces it.
+    /// A tiered log follows its local limit, unless that is −2 (use the overall one) or a what-if value replaces it.
     fn setting<'a>(&self, local: &'a LogConfigValue<i64>, overall: &'a LogConfigValue<i64>) -> &'a LogConfigValue<i64> {
         let is_tiered = self.limits.tiered && self.config.remote_storage_enable.value;
         if is_tiered && local.value != -2 && overall.source != ConfigSource::WhatIf { local } else { overall }
@@ -99,7 +97,7 @@ pub enum WhatIfScope {
 impl WhatIfScope {
     pub fn contains(&self, partition: &TopicPartition) -> bool {
         match self {
-            Self::Partition(of) => of == partition,
+            Self::Partition(own) => own == partition,
             Self::Topic(topic) => *topic == partition.topic,
             Self::Host => true,
         }
@@ -133,14 +131,12 @@ pub struct HostRetention {
 impl HostRetention {
     /// Evaluates retention for all logs, using the what-if values for those in `scope`.
     pub fn judge(&self, overrides: WhatIf, scope: &WhatIfScope) -> Vec<LogRetention> {
-        self.logs
-            .iter()
-            .map(|log| {
-                let limits =
-                    if scope.contains(&log.facts.topic_partition) { log.limits.what_if(overrides) } else { log.limits };
-                plan_retention(&log.facts, &limits, self.now)
-            })
-            .collect()
+        let verdicts = self.logs.iter().map(|log| {
+            let is_in_scope = scope.contains(&log.facts.topic_partition);
+            let limits = if is_in_scope { log.limits.what_if(overrides) } else { log.limits };
+            plan_retention(&log.facts, &limits, self.now)
+        });
+        verdicts.collect()
     }
 
     /// Returns the totals by topic, largest first. `judged` is the result of [`Self::judge`].
@@ -199,24 +195,24 @@ impl TopicBudget {
     }
 
     /// Returns the limit over all partitions and replicas, in bytes.
-    pub(crate) fn nominal(self) -> u64 {
-        self.over_all(self.limit)
+    pub(crate) fn nominal_bytes(self) -> u64 {
+        self.for_all_replicas(self.limit)
     }
 
     /// Returns the topic's realistic peak size in bytes. Each log can reach its limit plus one segment, and indexes add
     /// at most 20 bytes per 4 KiB.
-    pub(crate) fn peak(self) -> u64 {
+    pub(crate) fn peak_bytes(self) -> u64 {
         let log = self.limit.saturating_add(self.segment_bytes);
-        self.over_all(log.saturating_add(log / 200))
+        self.for_all_replicas(log.saturating_add(log / 200))
     }
 
     /// Returns the bytes in `.deleted` segments if every log has one waiting for `file.delete.delay.ms` at the same
     /// time.
-    pub(crate) fn pending(self) -> u64 {
-        self.over_all(self.segment_bytes)
+    pub(crate) fn pending_delete_bytes(self) -> u64 {
+        self.for_all_replicas(self.segment_bytes)
     }
 
-    fn over_all(self, bytes: u64) -> u64 {
+    fn for_all_replicas(self, bytes: u64) -> u64 {
         bytes.saturating_mul(self.partitions).saturating_mul(self.replicas)
     }
 }
@@ -232,23 +228,24 @@ pub(crate) struct OversizedSegments<'a> {
 
 /// Returns the `segment.bytes` for a topic with `partitions` on a volume, or `None` if `current` is small enough.
 ///
-/// `least` is the lowest value that is valid for the topic, such as [`LogConfig::min_segment_bytes`].
+/// `min_bytes` is the lowest value that is valid for the topic, such as [`LogConfig::min_segment_bytes`].
 ///
 /// [`LogConfig::min_segment_bytes`]: crate::metadata::LogConfig::min_segment_bytes
-pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current: u64, least: u64) -> Option<u64> {
+pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current: u64, min_bytes: u64) -> Option<u64> {
     let share = (volume_bytes / ACTIVE_DIVISOR).checked_div(partitions)?;
-    Some(valid_size(share, least)?).filter(|bytes| *bytes < current)
+    Some(valid_size(share, min_bytes)?).filter(|bytes| *bytes < current)
 }
 
 /// Returns a `segment.bytes` that keeps about a quarter of `active_bytes` in the active segment, or `None` if it is
 /// small.
-pub(crate) fn smaller_segment_bytes(active_bytes: u64, least: u64) -> Option<u64> {
-    valid_size(active_bytes / 4, least).filter(|bytes| *bytes <= active_bytes / 2)
+pub(crate) fn smaller_segment_bytes(active_bytes: u64, min_bytes: u64) -> Option<u64> {
+    valid_size(active_bytes / 4, min_bytes).filter(|bytes| *bytes <= active_bytes / 2)
 }
 
-/// Rounds `wanted` down to a power of two, but not below `least`, which is rounded up to whole MiB.
-fn valid_size(wanted: u64, least: u64) -> Option<u64> {
-    Some(least.checked_next_multiple_of(MIN_SEGMENT_BYTES)?.max(1 << wanted.max(MIN_SEGMENT_BYTES).ilog2()))
+/// Rounds `bytes` down to a power of two, but not below `min_bytes`, which is rounded up to whole MiB.
+fn valid_size(bytes: u64, min_bytes: u64) -> Option<u64> {
+    let power_of_two = 1_u64 << bytes.max(MIN_SEGMENT_BYTES).ilog2();
+    Some(min_bytes.checked_next_multiple_of(MIN_SEGMENT_BYTES)?.max(power_of_two))
 }
 
 /// Returns the topics that need smaller segments, internal ones too. `logs` are the partitions of one volume.
@@ -279,10 +276,10 @@ mod tests {
     #[test]
     fn the_limit_is_per_partition_and_the_peak_is_one_segment_higher() {
         let budget = TopicBudget { partitions: 12, replicas: 3, limit: 5 << 30, segment_bytes: 1 << 30 };
-        assert_eq!(budget.nominal(), 180 << 30);
+        assert_eq!(budget.nominal_bytes(), 180 << 30);
         let without_indexes = 216_u64 << 30;
-        assert!(budget.peak() > without_indexes && budget.peak() < without_indexes + (2 << 30));
-        assert_eq!(budget.pending(), 36 << 30);
+        assert!(budget.peak_bytes() > without_indexes && budget.peak_bytes() < without_indexes + (2 << 30));
+        assert_eq!(budget.pending_delete_bytes(), 36 << 30);
     }
 
     const MIB: u64 = 1 << 20;

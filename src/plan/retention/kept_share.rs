@@ -3,11 +3,10 @@
 //! The cleaner never changes an offset. So the offsets that the cleaned segments span are the records that were
 //! written, and their size, divided by the size of a sampled record, gives the records that are left.
 //!
-//! A sample of the keys shows whether the producers overwrite them. The cleaner's history cannot show that before its
-//! first run, or just after an initial load, when it has kept every record. Two tests correct it:
-//!
-//! - If most of the log is not compacted yet, the keys that the sample meets once and twice show how many there are.
-//! - Otherwise, the new records of a fixed key set have the keys of the oldest records that the cleaner has kept.
+//! That estimate is the cleaner's *history*. It cannot show whether producers overwrite their keys before the cleaner's
+//! first run, or just after an initial load, when every record was kept. A sample of the keys then corrects it. If most
+//! of the log is not compacted yet, the keys that the sample meets once and twice show how many keys there are.
+//! Otherwise, new records that have the keys of the oldest cleaned records show that the set of keys is fixed.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -19,11 +18,11 @@ const SIZE_TOLERANCE: f64 = 2.0;
 /// The cleaner has kept "most" records from this share on.
 const MAJORITY: f64 = 0.5;
 
-/// The keys of one batch are often related, so a result needs matches at this many places.
+/// The keys of one batch are often related, so a result needs matches in this many reads at random places.
 const MIN_PLACES: f64 = 8.0;
 /// From this share of overwrites on, the rest is within the error of a sample.
 const NEARLY_ALL: f64 = 0.85;
-/// The cleaner's history says little about a part that is this many times as large as the cleaned one.
+/// The cleaner's history says little if the uncleaned part is over this many times as large as the cleaned part.
 const UNPROVED_FACTOR: u64 = 2;
 
 /// The totals of a few consecutive batch headers.
@@ -51,8 +50,9 @@ pub(crate) struct CleanedRange {
 }
 
 impl CleanedRange {
-    /// Returns the share of its offsets that still have a record.
-    fn kept_records(self) -> f64 {
+    /// Returns the share of its offsets that still have a record. If the sample lacks no offset, a share within
+    /// `SIZE_TOLERANCE` of 1 counts as 1, because the difference may come from uneven record sizes.
+    fn kept_record_share(self) -> f64 {
         if self.sample.records == 0 {
             return 0.0;
         }
@@ -62,8 +62,8 @@ impl CleanedRange {
     }
 
     /// Returns the share of the written bytes that is left. It is lower if only small records are, such as tombstones.
-    fn kept_bytes(self, dirty: BatchSample) -> f64 {
-        let records = self.kept_records();
+    fn kept_byte_share(self, dirty: BatchSample) -> f64 {
+        let records = self.kept_record_share();
         let has_only_small_records = self.sample.record_bytes() * SIZE_TOLERANCE < dirty.record_bytes();
         if records < 1.0 && has_only_small_records {
             return records * self.sample.record_bytes() / dirty.record_bytes();
@@ -88,7 +88,7 @@ pub(crate) struct CleanedPart {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct KeptShare {
     /// The share of all cleaned offsets that still have a record. `None` before the cleaner's first run.
-    pub(crate) of_offsets: Option<f64>,
+    pub(crate) offset_share: Option<f64>,
     /// The share of the written bytes that stays for good, because their keys are new.
     pub(crate) lasting: f64,
     /// The share that may stay. It is higher if the newest cleaned segment is mostly intact: its keys are either new,
@@ -104,15 +104,16 @@ pub(crate) struct KeptShare {
 impl Eq for KeptShare {}
 
 impl KeptShare {
-    pub(crate) fn of(part: &CleanedPart) -> Self {
+    pub(crate) fn from_history(part: &CleanedPart) -> Self {
         let CleanedPart { older, newer, newest, dirty } = *part;
-        let records = older.kept_records() * float(older.offsets) + newer.kept_records() * float(newer.offsets);
+        let records =
+            older.kept_record_share() * float(older.offsets) + newer.kept_record_share() * float(newer.offsets);
         // A fixed key set leaves its records in the newer half, and an initial load leaves them in the older one. Only
         // keys that keep arriving leave them in both.
-        let lasting = older.kept_bytes(dirty).min(newer.kept_bytes(dirty));
-        let recent = newest.kept_bytes(dirty);
+        let lasting = older.kept_byte_share(dirty).min(newer.kept_byte_share(dirty));
+        let recent = newest.kept_byte_share(dirty);
         Self {
-            of_offsets: Some(records / float(older.offsets.saturating_add(newer.offsets).max(1))),
+            offset_share: Some(records / float(older.offsets.saturating_add(newer.offsets).max(1))),
             at_most: if recent > MAJORITY && lasting <= MAJORITY { recent } else { lasting },
             ..Self::of_share(lasting)
         }
@@ -120,7 +121,7 @@ impl KeptShare {
 
     /// Returns the history of a cleaner that has always kept this `share`.
     pub(crate) fn of_share(share: f64) -> Self {
-        Self { of_offsets: Some(share), lasting: share, at_most: share, key_set_bytes: 0, is_confirmed: false }
+        Self { offset_share: Some(share), lasting: share, at_most: share, key_set_bytes: 0, is_confirmed: false }
     }
 
     /// Checks whether most records have new keys, so that compaction cannot shrink the log much.
@@ -139,7 +140,6 @@ pub(crate) fn cleaned_segments(bases: impl Iterator<Item = Offset> + Clone, firs
     bases.skip(1).take_while(|next| *next <= first_dirty).count()
 }
 
-/// A record that was read.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SampledRecord {
     pub(crate) key_hash: u64,
@@ -154,29 +154,31 @@ pub(crate) struct SampledRecord {
 pub(crate) struct KeySample {
     cleaned_bytes: u64,
     uncleaned_bytes: u64,
-    /// The size of that part with one record for each key.
+    /// The size that the uncleaned part would have with one record for each key.
     live_bytes: f64,
-    /// The share of it whose keys are not expected to be written again.
-    unique: f64,
-    /// The share of it that overwrites cleaned records. It is 0 without enough matches.
-    overwrites: f64,
-    /// Whether the sample was large enough to find those matches.
+    /// The share of the uncleaned bytes whose keys are not expected to be written again.
+    unique_share: f64,
+    /// The share of the uncleaned bytes that overwrites cleaned records. It is 0 if the two samples share too few keys.
+    overwrite_share: f64,
+    /// Whether the samples are large enough that overwrites would show as shared keys.
     is_conclusive: bool,
 }
 
 impl KeySample {
-    /// `oldest` is from the older half of the `cleaned_bytes`, and `uncleaned` from the `uncleaned_bytes` after those.
-    pub(crate) fn of(
+    /// Evaluates two samples: `oldest` from the older half of the `cleaned_bytes`, and `uncleaned` from the
+    /// `uncleaned_bytes` after those. Returns `None` if `uncleaned` is empty.
+    pub(crate) fn from_records(
         oldest: &[SampledRecord],
         cleaned_bytes: u64,
         uncleaned: &[SampledRecord],
         uncleaned_bytes: u64,
     ) -> Option<Self> {
-        let sampled = bytes_of(uncleaned);
-        if sampled == 0.0 {
+        let sampled_bytes = total_bytes(uncleaned);
+        if sampled_bytes == 0.0 {
             return None;
         }
-        let coverage = (sampled / float(uncleaned_bytes)).min(1.0);
+        let coverage = (sampled_bytes / float(uncleaned_bytes)).min(1.0);
+        // These are the bytes of all sampled keys, and of those that were met at one place and at two.
         let mut distinct = 0.0;
         let mut once = 0.0;
         let mut twice = 0.0;
@@ -188,22 +190,25 @@ impl KeySample {
                 _ => {}
             }
         }
-        // This is the estimator of Chao and Lin (2012) for a sample without replacement.
+        // The bytes of the keys that the sample missed follow Chao and Lin (2012), for a sample without replacement.
         let unseen = once * once * (1.0 - coverage) / (2.0 * twice * (1.0 - coverage) + once * coverage).max(1.0);
-        // A key that was seen twice stands for others that were seen once, but are repeated in a log of twice the size.
-        let unique = (once - 4.0 * twice / coverage).max(0.0) / sampled;
+        // Each key that was met twice stands for about `2 / coverage` repeated keys that were met only once. That
+        // number is doubled to cover the keys that repeat only in a log of twice the size.
+        let unique_share = (once - 4.0 * twice / coverage).max(0.0) / sampled_bytes;
 
         let old_keys: HashSet<u64> = oldest.iter().map(|record| record.key_hash).collect();
         let matches: Vec<_> = uncleaned.iter().copied().filter(|record| old_keys.contains(&record.key_hash)).collect();
-        let old_coverage = bytes_of(oldest) / float(cleaned_bytes.max(1));
-        let has_matches = places_of(&matches) >= MIN_PLACES;
+        // Only overwrites of this sampled share of the cleaned part can match, so the matches are scaled up by it.
+        let old_coverage = total_bytes(oldest) / float(cleaned_bytes.max(1));
+        let matching_share = total_bytes(&matches) / sampled_bytes;
+        let has_matches = count_places(&matches) >= MIN_PLACES;
         Some(Self {
             cleaned_bytes,
             uncleaned_bytes,
             live_bytes: distinct + unseen,
-            unique,
-            overwrites: if has_matches { (bytes_of(&matches) / sampled / old_coverage).min(1.0) } else { 0.0 },
-            is_conclusive: places_of(uncleaned) * old_coverage >= MIN_PLACES,
+            unique_share,
+            overwrite_share: if has_matches { (matching_share / old_coverage).min(1.0) } else { 0.0 },
+            is_conclusive: count_places(uncleaned) * old_coverage >= MIN_PLACES,
         })
     }
 
@@ -211,24 +216,25 @@ impl KeySample {
     /// than that suggests.
     pub(crate) fn correct(self, history: Option<KeptShare>) -> Option<KeptShare> {
         let uncleaned = float(self.uncleaned_bytes);
-        let is_unproved = self.uncleaned_bytes > self.cleaned_bytes.saturating_mul(UNPROVED_FACTOR);
-        if is_unproved && self.live_bytes < MAJORITY * uncleaned {
+        let is_history_too_short = self.uncleaned_bytes > self.cleaned_bytes.saturating_mul(UNPROVED_FACTOR);
+        if is_history_too_short && self.live_bytes < MAJORITY * uncleaned {
             return Some(KeptShare {
-                of_offsets: history.and_then(|history| history.of_offsets),
-                lasting: self.unique,
-                at_most: self.unique,
-                key_set_bytes: whole((self.live_bytes - self.unique * uncleaned).max(0.0)),
+                offset_share: history.and_then(|history| history.offset_share),
+                lasting: self.unique_share,
+                at_most: self.unique_share,
+                key_set_bytes: whole((self.live_bytes - self.unique_share * uncleaned).max(0.0)),
                 is_confirmed: true,
             });
         }
         let history = history?;
-        if self.overwrites <= (1.0 - history.lasting).clamp(MAJORITY, NEARLY_ALL) {
+        // The history predicts `1 - lasting` overwrites. It stands unless the sample shows more, and a majority.
+        if self.overwrite_share <= (1.0 - history.lasting).clamp(MAJORITY, NEARLY_ALL) {
             return Some(KeptShare { is_confirmed: self.is_conclusive, ..history });
         }
-        let rest = 1.0 - self.overwrites;
+        let rest = 1.0 - self.overwrite_share;
         Some(KeptShare {
             lasting: 0.0,
-            at_most: if self.overwrites > NEARLY_ALL { 0.0 } else { rest },
+            at_most: if self.overwrite_share > NEARLY_ALL { 0.0 } else { rest },
             key_set_bytes: whole(rest * uncleaned),
             is_confirmed: true,
             ..history
@@ -253,11 +259,11 @@ fn sightings(records: &[SampledRecord]) -> impl Iterator<Item = Sightings> {
     keys.into_values()
 }
 
-fn bytes_of(records: &[SampledRecord]) -> f64 {
+fn total_bytes(records: &[SampledRecord]) -> f64 {
     records.iter().map(|record| record.bytes).sum()
 }
 
-fn places_of(records: &[SampledRecord]) -> f64 {
+fn count_places(records: &[SampledRecord]) -> f64 {
     float(records.iter().map(|record| record.place).collect::<BTreeSet<_>>().len() as u64)
 }
 
@@ -279,8 +285,8 @@ mod tests {
 
     /// Returns the three shares in percent, for a log whose new records have 100 bytes.
     fn percents(older: CleanedRange, newer: CleanedRange, newest: CleanedRange) -> String {
-        let kept = KeptShare::of(&CleanedPart { older, newer, newest, dirty: range(1, 100).sample });
-        format!("{:.0} {:.0} {:.0}", kept.of_offsets.unwrap() * 100.0, kept.lasting * 100.0, kept.at_most * 100.0)
+        let kept = KeptShare::from_history(&CleanedPart { older, newer, newest, dirty: range(1, 100).sample });
+        format!("{:.0} {:.0} {:.0}", kept.offset_share.unwrap() * 100.0, kept.lasting * 100.0, kept.at_most * 100.0)
     }
 
     #[test]
@@ -333,7 +339,7 @@ mod tests {
         let history = (cleaned > 0).then(|| KeptShare::of_share(lasting));
         let oldest = read(0..cleaned / 2, &|offset| offset);
         let newer = read(cleaned..cleaned + uncleaned, key_at);
-        KeySample::of(&oldest, cleaned * RECORD, &newer, uncleaned * RECORD).unwrap().correct(history)
+        KeySample::from_records(&oldest, cleaned * RECORD, &newer, uncleaned * RECORD).unwrap().correct(history)
     }
 
     #[test]

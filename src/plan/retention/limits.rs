@@ -79,7 +79,8 @@ impl RetentionLimits {
             && !config.remote_log_copy_disable.value
             && !policy.compacts()
             && !is_internal(topic);
-        let local = |local: i64, all: i64| if tiered && local != -2 { local } else { all };
+        // A local limit of −2 means that the overall limit applies.
+        let local = |local: i64, overall: i64| if tiered && local != -2 { local } else { overall };
         let max_lag_ms = if policy.compacts() { config.max_compaction_lag_ms.value } else { i64::MAX };
         Self {
             retention_ms: local(config.local_retention_ms.value, config.retention_ms.value),
@@ -132,12 +133,13 @@ impl RetentionLimits {
 
     /// Returns whether the size and time limits apply.
     pub fn deletes(&self) -> bool {
-        self.policy.deletes() || (self.tiered && self.policy == CleanupPolicy::Nothing)
+        // `KeepAll` is an empty `cleanup.policy`. Kafka still applies the local limits of a tiered log then.
+        self.policy.deletes() || (self.tiered && self.policy == CleanupPolicy::KeepAll)
     }
 
     /// Returns whether Kafka applies retention to this log at all. The cleaner does that for logs with `compact`, and
     /// it may be disabled or have marked them as uncleanable.
-    pub(crate) fn is_visited(&self) -> bool {
+    pub(crate) fn gets_retention_pass(&self) -> bool {
         (self.cleaner_enabled && !self.cleaner_gave_up) || !self.policy.compacts()
     }
 
@@ -199,11 +201,11 @@ pub struct RetentionEvidence {
     pub(crate) late_write: Option<LateWrite>,
     /// Whether a log cleaner thread of the running broker has died.
     pub(crate) cleaner_died: bool,
-    /// What the log cleaner has kept of the cleaned part, if that was sampled.
-    pub(crate) kept: Option<KeptShare>,
-    /// The bytes that the log's volume is known to lack for the largest copy that the cleaner may make of the topic.
+    /// The share of the records that has survived earlier compactions, if that was sampled.
+    pub(crate) kept_share: Option<KeptShare>,
+    /// The bytes that the log's volume lacks for the `.cleaned` copies that compacting this topic may write.
     pub(crate) missing_for_copy: u64,
-    /// The same with `file.delete.delay.ms=0`.
+    /// The same shortfall with `file.delete.delay.ms=0`, under which Kafka frees the replaced segments at once.
     pub(crate) missing_without_delay: u64,
     /// The settings that the topic needs, if it or the cleaner's copy is going to fill the log's volume.
     pub(crate) cleaner_change: Option<CleanerChange>,
@@ -221,7 +223,7 @@ impl RetentionEvidence {
         uploaded_until: None,
         late_write: None,
         cleaner_died: false,
-        kept: None,
+        kept_share: None,
         missing_for_copy: 0,
         missing_without_delay: 0,
         cleaner_change: None,
@@ -237,8 +239,7 @@ impl RetentionEvidence {
         self.size_known && self.policy != PolicyEvidence::Unknown
     }
 
-    /// Checks whether both limits are known.
-    pub(crate) fn is_sufficient(self) -> bool {
+    pub(crate) fn are_limits_known(self) -> bool {
         self.time_applies() && self.size_applies()
     }
 }

@@ -9,7 +9,7 @@ use crate::terms::{Offset, Timestamp};
 
 /// A timestamp may be this much older than its write, in ms, because of batching, retries and replication.
 const USUAL_DELAY_MS: i64 = 600_000;
-/// A timestamp may be this far in the future, in ms. It is the default of `message.timestamp.after.max.ms` since Kafka 4.0.
+/// A timestamp may be this many ms in the future. It is Kafka 4's default of `message.timestamp.after.max.ms`.
 pub(crate) const USUAL_SKEW_MS: i64 = 3_600_000;
 /// A running broker writes its high watermarks at least this often, in ms.
 const CHECKPOINT_MS: i64 = 60_000;
@@ -25,7 +25,7 @@ pub(crate) struct LateWrite {
 impl LateWrite {
     /// Returns the most delayed write to `log`. `written` has the modification time of each segment.
     ///
-    /// A file that changed after `broker_alive`, the last sign of the broker, was changed by a repair and not by a producer.
+    /// A file that changed after `broker_alive`, the last sign of the broker, was changed by a repair, not a producer.
     pub(crate) fn find(log: &RetainedLog, written: &[Timestamp], broker_alive: Timestamp) -> Option<Self> {
         let segments = &log.facts.segments;
         let limit = log.limits.retention_ms;
@@ -33,13 +33,14 @@ impl LateWrite {
         let writes = segments.iter().zip(written).enumerate();
         let late = writes.filter_map(|(index, (segment, &at))| {
             let delay = at.0.saturating_sub(segment.largest_timestamp.0);
-            // A refetched replica writes old segments late too, so those count only if they were expired on arrival.
-            let least = if index == newest {
+            // The newest segment is late if its records arrived with 90% of their retention used up. An older one
+            // counts only if it had expired on arrival, because a refetched replica writes old segments late too.
+            let max_usual_delay = if index == newest {
                 (limit - limit / 10).max(USUAL_DELAY_MS)
             } else {
                 limit.saturating_add(USUAL_DELAY_MS)
             };
-            let is_late = delay > least
+            let is_late = delay > max_usual_delay
                 && segment.bytes > 0
                 && segment.time_source != TimeSource::FileTime
                 && at.0 <= broker_alive.0.saturating_add(CHECKPOINT_MS);
@@ -58,7 +59,7 @@ pub(crate) enum Surprise {
     FutureTimestamp {
         /// The index of the segment.
         segment: usize,
-        /// The log start offset that removes the obstacle. `None` if `DeleteRecords` cannot help or would delete remote data.
+        /// The log start offset that unblocks them. `None` if `DeleteRecords` cannot help or would delete remote data.
         delete_before: Option<Offset>,
     },
     /// The records of a compacted partition are in the active segment, which the log cleaner never reads.
@@ -66,14 +67,14 @@ pub(crate) enum Surprise {
 }
 
 impl Surprise {
-    /// Returns the cause, if there is one. `judged` must follow the partition's own limits.
-    pub(crate) fn of(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Self> {
+    /// Returns the cause, if there is one. `verdicts` must follow the partition's own limits.
+    pub(crate) fn find(log: &RetainedLog, verdicts: &LogRetention, now: Timestamp) -> Option<Self> {
         if is_internal(&log.facts.topic_partition.topic) {
             return None;
         }
-        old_timestamps(log, judged, now)
-            .or_else(|| future_timestamp(log, judged, now))
-            .or_else(|| active_segment(log, judged))
+        old_timestamps(log, verdicts, now)
+            .or_else(|| future_timestamp(log, verdicts, now))
+            .or_else(|| active_segment(log, verdicts))
     }
 
     /// Returns its name in JSON.
@@ -96,10 +97,11 @@ impl Surprise {
 }
 
 /// Reports a recent write whose segment the time limit deletes within a day, because its records arrived old.
-fn old_timestamps(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Surprise> {
+fn old_timestamps(log: &RetainedLog, verdicts: &LogRetention, now: Timestamp) -> Option<Surprise> {
     let write = log.limits.evidence.late_write?;
-    let segment = judged.segments.get(write.segment)?;
-    let deleted_by_tomorrow = judged.totals.delete.segments + judged.totals.next_day.segments;
+    let segment = verdicts.segments.get(write.segment)?;
+    let deleted_by_tomorrow = verdicts.totals.delete.segments + verdicts.totals.next_day.segments;
+    // `over_bytes` is negative until the size limit deletes the segment, and `None` without such a limit.
     let is_by_time_alone =
         segment.reason != RetentionReason::LogStart && segment.over_bytes.is_none_or(|over| over < 0);
     let age = now.0.saturating_sub(write.at.0);
@@ -109,31 +111,30 @@ fn old_timestamps(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> O
     (is_lost && is_by_time_alone && is_new).then_some(Surprise::OldTimestamps(write))
 }
 
-fn future_timestamp(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Surprise> {
+fn future_timestamp(log: &RetainedLog, verdicts: &LogRetention, now: Timestamp) -> Option<Surprise> {
     let facts = &log.facts;
-    let first = judged.deleted();
-    let ahead = facts.segments.get(first)?.largest_timestamp.0;
-    if judged.segments.get(first)?.reason != RetentionReason::FutureTimestamp
-        || ahead.saturating_sub(now.0) <= USUAL_SKEW_MS
+    let first_kept = verdicts.deleted_count();
+    let timestamp = facts.segments.get(first_kept)?.largest_timestamp.0;
+    if verdicts.segments.get(first_kept)?.reason != RetentionReason::FutureTimestamp
+        || timestamp.saturating_sub(now.0) <= USUAL_SKEW_MS
     {
         return None;
     }
-    let delete_before = if log.limits.may_be_tiered() { None } else { end_of_deletion(facts, judged, now) };
-    Some(Surprise::FutureTimestamp { segment: first, delete_before })
+    // `DeleteRecords` would delete the remote segments of a tiered topic too.
+    let delete_before = if log.limits.may_be_tiered() { None } else { end_of_deletion(facts, verdicts, now) };
+    Some(Surprise::FutureTimestamp { segment: first_kept, delete_before })
 }
 
-/// Returns the offset after the last expired segment that future ones block, or else after the first future segment.
-///
-/// Retention would delete those expired segments at once, so the plan must count them. No segment with a valid, unexpired
-/// timestamp is before the offset. Returns `None` if the obstacle is the active segment or ends above the high watermark.
-fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> Option<Offset> {
-    let first = judged.deleted();
-    let mut obstacle_end = facts.segments.get(first + 1)?.base_offset;
+/// Returns the offset up to which `DeleteRecords` must delete to unblock retention. The *obstacle* is the first kept
+/// segment, which has a future timestamp, and any later such segments that expired ones follow. The offset includes
+/// those expired segments, because retention would delete them at once, but no segment with a valid, unexpired
+/// timestamp. Returns `None` if the obstacle is the active segment, or ends above the high watermark.
+fn end_of_deletion(facts: &LogFacts, verdicts: &LogRetention, now: Timestamp) -> Option<Offset> {
+    let first_kept = verdicts.deleted_count();
+    let mut obstacle_end = facts.segments.get(first_kept + 1)?.base_offset;
     let mut end = obstacle_end;
     let mut follows_future = false;
-    let next_bases = facts.segments.iter().skip(1).map(|segment| Some(segment.base_offset));
-    let segments = (facts.segments.iter().zip(&judged.segments)).zip(next_bases.chain([facts.log_end_offset]));
-    for ((segment, verdict), next_offset) in segments.skip(first) {
+    for (index, (segment, verdict)) in facts.segments.iter().zip(&verdicts.segments).enumerate().skip(first_kept) {
         let is_future = segment.largest_timestamp > now;
         if !is_future {
             if verdict.over_ms.is_none_or(|over| over <= 0) {
@@ -142,7 +143,7 @@ fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> O
             if follows_future {
                 obstacle_end = segment.base_offset;
             }
-            end = next_offset.unwrap_or(segment.base_offset);
+            end = facts.next_offset(index).unwrap_or(segment.base_offset);
         }
         follows_future = is_future;
     }
@@ -151,16 +152,17 @@ fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> O
 }
 
 /// Reports a compacted partition whose bytes are nearly all in the active segment, so that only a roll is missing.
-fn active_segment(log: &RetainedLog, judged: &LogRetention) -> Option<Surprise> {
+fn active_segment(log: &RetainedLog, verdicts: &LogRetention) -> Option<Surprise> {
     let facts = &log.facts;
     let active = log.facts.segments.last()?;
     let offsets = facts.log_end_offset?.0.saturating_sub(active.base_offset.0);
     let has_nearly_all = facts.bytes() - active.bytes <= active.bytes / 10;
-    let can_be_compacted = log.limits.is_visited()
+    let can_be_compacted = log.limits.gets_retention_pass()
         && log.limits.evidence.policy == PolicyEvidence::Known
         && facts.open_transaction.is_none()
-        && judged.active_rolls_at.is_some();
-    let is_kept = judged.segments.last()?.reason == RetentionReason::Active;
-    (judged.dirty.is_some() && offsets > 1 && has_nearly_all && can_be_compacted && is_kept)
+        && verdicts.active_rolls_at.is_some();
+    let is_kept = verdicts.segments.last()?.reason == RetentionReason::Active;
+    // `dirty` is `None` unless the cleanup policy has `compact`.
+    (verdicts.dirty.is_some() && offsets > 1 && has_nearly_all && can_be_compacted && is_kept)
         .then_some(Surprise::ActiveSegment)
 }

@@ -1,7 +1,7 @@
 //! Decides how much of a local replica is in tiered storage, and so can be deleted locally without loss.
 //!
-//! Equal offsets do not prove equal records: after an unclean election, a replica and the remote copy can differ. Records
-//! are the same only if their offsets and their leader epochs are.
+//! Equal offsets do not prove equal records: after an unclean election, a replica and the remote copy can differ.
+//! Records are the same only if their offsets and their leader epochs are.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(crate) struct Lineage {
 }
 
 impl Lineage {
-    /// Returns the offsets of `epoch`. Those of the latest epoch have no end.
+    /// Returns the start and the exclusive end of `epoch`. The latest epoch has no end.
     fn offsets_of(&self, epoch: LeaderEpoch) -> Option<(Offset, Offset)> {
         let at = self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch).ok()?;
         let end = self.epochs.get(at + 1).map_or(Offset(i64::MAX), |next| next.start_offset);
@@ -42,7 +42,7 @@ impl Lineage {
 
     /// Returns the offset up to which this replica equals its leader, whose `epoch` ends at `end`.
     pub(crate) fn shared_with_leader(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
-        Some(self.offsets_of(epoch)?.1.min(end))
+        self.offsets_of(epoch).map(|(_, own_end)| own_end.min(end))
     }
 }
 
@@ -53,7 +53,7 @@ pub(crate) struct RemoteLog {
 }
 
 impl RemoteLog {
-    /// Applies the next record. One that `is_committed` rejects may still be truncated, so it proves no copy.
+    /// Applies the next record. Unless it `is_committed`, it may still be truncated, so it proves no copy.
     ///
     /// Segments that end at or before `local_start` are not kept.
     pub(crate) fn apply(&mut self, event: RemoteEvent, is_committed: bool, local_start: Offset) {

@@ -110,7 +110,7 @@ pub struct LogRetention {
 
 impl LogRetention {
     /// Returns how many of the oldest segments are deleted.
-    pub(crate) fn deleted(&self) -> usize {
+    pub(crate) fn deleted_count(&self) -> usize {
         usize::try_from(self.totals.delete.segments).unwrap_or(usize::MAX)
     }
 }

@@ -1,5 +1,7 @@
-//! Checks that the batches of a *donor* are the ones that a damaged range held, before a salvage copies them in. A
-//! donor is another replica or a backup of the partition. The *neighbors* are the valid batches around the range.
+//! Checks that a *donor* (another replica or a backup) has the very batches that a damaged byte *range* of the local
+//! log held, before `krescue salvage` copies them in. The *neighbors* are the valid batches around the range. The
+//! *checkpoints* are the log's recovery point and high watermark. A log *is dense at* an offset if no compaction is
+//! known from there on. A *torn tail* is a partial write at the log's end that no checkpoint covers.
 //!
 //! Replicas hold identical batches, except where they diverged or were compacted differently. Each broker also
 //! stamps its own delete horizon on a batch with a tombstone, which changes the batch's bytes but not its records.
@@ -13,7 +15,7 @@ use crate::log::{DamagedRange, SegmentContext, SegmentSource, header_at, shows_c
 use crate::terms::{Offset, limits};
 
 /// How many bytes are asked for at once past the end of a truncated file.
-const REFILL_READ: u64 = 1 << 20;
+const READ_PAST_END_BYTES: u64 = 1 << 20;
 
 /// How many bytes of a record's timestamp a delete horizon can add or save.
 const MAX_HORIZON_BYTES: u64 = 10;
@@ -23,24 +25,25 @@ const MAX_HORIZON_BYTES: u64 = 10;
 pub(crate) struct Neighbor {
     pub(crate) header: BatchHeader,
     /// The checksum of its decoded records; `None` if they were not read.
-    records: Option<u32>,
+    records_crc: Option<u32>,
 }
 
 impl Neighbor {
     /// Describes a batch. `bytes` are the whole batch, or empty.
     pub(crate) fn new(header: BatchHeader, bytes: &[u8]) -> Self {
-        let records = records_checksum(&header, bytes);
-        Self { header, records }
+        Self { header, records_crc: records_checksum(&header, bytes) }
     }
 
+    /// Checks whether the donor's `batch` equals this one, apart from a delete horizon.
     fn has_records_of(&self, batch: Batch<'_>) -> bool {
         let theirs = batch.header();
         self.header == *theirs
-            || differ_in_horizon(&self.header, theirs)
-                && (self.records).is_none_or(|checksum| Some(checksum) == records_checksum(theirs, batch.bytes()))
+            || differ_only_in_horizon(&self.header, theirs)
+                && (self.records_crc).is_none_or(|checksum| Some(checksum) == records_checksum(theirs, batch.bytes()))
     }
 }
 
+/// Returns a checksum of the decoded records, which a delete horizon does not change.
 fn records_checksum(header: &BatchHeader, batch: &[u8]) -> Option<u32> {
     let plain = plain_records(header, batch.get(HEADER_LEN..)?, limits::CORRECTED_RECORDS.len()).ok()?;
     Records::new(header, &plain).try_fold(0, |crc, record| {
@@ -56,7 +59,7 @@ fn records_checksum(header: &BatchHeader, batch: &[u8]) -> Option<u32> {
 }
 
 /// Checks whether two headers are equal apart from what a delete horizon changes.
-fn differ_in_horizon(ours: &BatchHeader, theirs: &BatchHeader) -> bool {
+fn differ_only_in_horizon(ours: &BatchHeader, theirs: &BatchHeader) -> bool {
     let restamped = BatchHeader {
         batch_length: ours.batch_length,
         crc: ours.crc,
@@ -65,7 +68,7 @@ fn differ_in_horizon(ours: &BatchHeader, theirs: &BatchHeader) -> bool {
         ..*theirs
     };
     (ours.attributes.has_delete_horizon() || theirs.attributes.has_delete_horizon())
-        && matches!(ours.attributes.0 ^ theirs.attributes.0, 0 | 0x40)
+        && ours.attributes.without_delete_horizon().0 == theirs.attributes.without_delete_horizon().0
         && *ours == restamped
 }
 
@@ -85,26 +88,29 @@ pub(crate) enum DonorBatch {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct DonorCheck<'a> {
     segment: &'a SegmentContext,
+    /// Its `resume_offset` is where valid batches go on, or `None` at the end of the log. Its `next_batch` is `None` if
+    /// it reaches the end of its file.
     range: &'a DamagedRange,
     /// The valid batches before and after the range. They may be in other segments.
     neighbors: [Option<Neighbor>; 2],
+    /// The offset after the batches that were copied so far.
     next_offset: Offset,
     /// The bytes of the range that the copied batches replace.
-    copied: u64,
+    copied_bytes: u64,
     /// By how many bytes the copied batches can differ from those, because of their delete horizons.
-    slack: u64,
+    horizon_slack: u64,
     /// Whether the partition has no other replica, from which the donor could have diverged.
     is_only_copy: bool,
     /// Whether the copy continues past the checkpoints, to the end of the donor's matching batches.
-    takes_all: bool,
+    copies_to_donors_end: bool,
     /// Whether the donor has shown a batch that equals a neighbor, which ties its log to this one.
-    has_neighbor: bool,
+    has_matched_neighbor: bool,
     /// Whether `leader-epoch-checkpoint` lists the epoch of the last copied batch.
     has_listed_epoch: bool,
     /// Whether a damaged batch still had the checksum or the checksummed bytes of the donor's batch.
-    has_checksum: bool,
+    has_matched_checksum: bool,
     /// Whether the copied batches have a gap, as where the donor's own damage was skipped.
-    is_discontinuous: bool,
+    has_offset_gap: bool,
 }
 
 impl<'a> DonorCheck<'a> {
@@ -119,42 +125,42 @@ impl<'a> DonorCheck<'a> {
             range,
             neighbors,
             next_offset: range.first_offset,
-            copied: 0,
-            slack: 0,
+            copied_bytes: 0,
+            horizon_slack: 0,
             is_only_copy,
-            takes_all: false,
-            has_neighbor: false,
+            copies_to_donors_end: false,
+            has_matched_neighbor: false,
             has_listed_epoch: false,
-            has_checksum: false,
-            is_discontinuous: false,
+            has_matched_checksum: false,
+            has_offset_gap: false,
         }
     }
 
-    /// Extends the copy to the donor's end if this log has lost every byte, because its checkpoints lack the newest records.
+    /// Copies up to the donor's end if this log has lost every byte. The checkpoints would omit the newest records.
     pub(crate) fn until_donors_end(self) -> Self {
-        Self { takes_all: self.is_whole_log() && self.range.len == 0 && self.range.resume_offset.is_none(), ..self }
+        let has_lost_all = self.covers_whole_log() && self.range.len == 0 && self.range.resume_offset.is_none();
+        Self { copies_to_donors_end: has_lost_all, ..self }
     }
 
-    fn is_whole_log(&self) -> bool {
+    fn covers_whole_log(&self) -> bool {
         self.neighbors.iter().all(Option::is_none)
     }
 
-    /// Checks whether the copy may be longer than the damaged range, because the file has lost its end.
-    fn refills(&self) -> bool {
-        self.is_short() || self.takes_all && self.segment.is_dense_at(self.range.first_offset)
+    /// Checks whether the copy may be longer than the range, because the file has lost its end and is not compacted.
+    fn may_exceed_range(&self) -> bool {
+        self.lacks_offsets_at_end() || self.copies_to_donors_end && self.segment.is_dense_at(self.range.first_offset)
     }
 
     /// Returns how many bytes are still needed from `offset`: the rest of the range, and its neighbors.
-    pub(crate) fn wanted_bytes(&self, offset: Offset) -> u64 {
+    pub(crate) fn bytes_needed_from(&self, offset: Offset) -> u64 {
         let neighbors = self.neighbors.iter().flatten().map(|neighbor| &neighbor.header);
         let ahead = neighbors.filter(|header| header.last_offset() >= offset);
-        let refill = if self.refills() { REFILL_READ } else { 0 };
-        ahead.map(BatchHeader::size).sum::<u64>() + self.left().max(refill)
+        let refill = if self.may_exceed_range() { READ_PAST_END_BYTES } else { 0 };
+        ahead.map(BatchHeader::size).sum::<u64>() + self.uncopied_bytes().max(refill)
     }
 
-    /// Returns the bytes of the range that no batch was copied for yet.
-    fn left(&self) -> u64 {
-        self.range.len.saturating_sub(self.copied)
+    fn uncopied_bytes(&self) -> u64 {
+        self.range.len.saturating_sub(self.copied_bytes)
     }
 
     /// Returns the offset that the range is known to reach: the next batch's, or else a checkpoint's.
@@ -165,23 +171,27 @@ impl<'a> DonorCheck<'a> {
 
     /// Checks whether offsets are missing although the file ends, so that the copy may be longer than the range.
     ///
-    /// Where the log is compacted, only the length would show that a donor has other batches.
-    fn is_short(&self) -> bool {
+    /// This never holds in the compacted part of a log, where only the range's length shows that a donor differs.
+    fn lacks_offsets_at_end(&self) -> bool {
         self.segment.is_dense_at(self.range.first_offset)
-            && self.range.after.is_none()
+            && self.range.next_batch.is_none()
             && self.known_end().is_some_and(|end| self.next_offset < end)
     }
 
     /// Checks whether the rest of the range is the end of the log above all checkpoints, which is a torn tail.
-    fn is_at_tail(&self) -> bool {
+    fn rest_is_torn_tail(&self) -> bool {
         self.range.resume_offset.is_none()
-            && self.copied > 0
+            && self.copied_bytes > 0
             && self.known_end().is_some_and(|end| end <= self.next_offset)
     }
 
     /// Checks the donor's next batch, and returns whether it is before, inside or after the damaged range. A batch at a
     /// neighbor's offsets must have that neighbor's records. `local` is the damaged segment.
-    pub(crate) fn on_batch(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> Result<DonorBatch, String> {
+    pub(crate) fn check_batch(
+        &mut self,
+        local: &mut impl SegmentSource,
+        batch: Batch<'_>,
+    ) -> Result<DonorBatch, String> {
         let header = batch.header();
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);
         for neighbor in self.neighbors.iter().flatten() {
@@ -190,25 +200,27 @@ impl<'a> DonorCheck<'a> {
                 if !neighbor.has_records_of(batch) {
                     return Err(format!("its batch at {} differs from the valid one here", offsets()));
                 }
-                self.has_neighbor = true;
+                self.has_matched_neighbor = true;
             }
         }
         if header.last_offset() < self.range.first_offset {
             return Ok(DonorBatch::Before);
         }
-        let resume = self.range.resume_offset;
-        if resume.map_or(self.left() == 0 && !self.refills(), |offset| header.base_offset >= offset) {
+        let is_filled = self.uncopied_bytes() == 0 && !self.may_exceed_range();
+        if self.range.resume_offset.map_or(is_filled, |offset| header.base_offset >= offset) {
             return Ok(DonorBatch::After);
         }
+        // The donor skips offsets before this batch, or has compacted records away (`shows_compaction`).
         let has_gap = header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
-        if has_gap && self.takes_all && self.is_at_tail() {
+        if has_gap && self.copies_to_donors_end && self.rest_is_torn_tail() {
             return Ok(DonorBatch::After);
         }
-        self.copied += match self.check_inside(local, batch) {
-            Err(_) if self.is_at_tail() => return Ok(DonorBatch::After),
+        self.copied_bytes += match self.check_inside(local, batch) {
+            // All checkpointed offsets are restored, so a mismatch only ends the copy.
+            Err(_) if self.rest_is_torn_tail() => return Ok(DonorBatch::After),
             checked => checked?,
         };
-        self.is_discontinuous |= has_gap;
+        self.has_offset_gap |= has_gap;
         self.has_listed_epoch = self.segment.epoch_at(header.base_offset).is_some();
         self.next_offset = header.next_offset();
         Ok(DonorBatch::Inside)
@@ -222,19 +234,20 @@ impl<'a> DonorCheck<'a> {
         if header.base_offset < self.next_offset || resume.is_some_and(|offset| header.last_offset() >= offset) {
             return Err(format!("its batch at {} does not fit between the valid ones here", offsets()));
         }
-        let end = self.range.position + self.copied + header.size();
-        let may_refill = self.refills() && i32::try_from(end).is_ok();
-        let remains = header_at(local, self.range.position + self.copied);
-        let restamped = remains.filter(|own| differ_in_horizon(own, header));
-        let slack = u64::from(header.records_count.unsigned_abs()) * MAX_HORIZON_BYTES;
+        let end = self.range.position + self.copied_bytes + header.size();
+        // A file that has lost its end may grow, up to Kafka's 2 GiB limit for a segment.
+        let may_refill = self.may_exceed_range() && i32::try_from(end).is_ok();
+        // If the local header differs only in its delete horizon (`restamped`), its size counts and not the donor's.
+        let damaged_header = header_at(local, self.range.position + self.copied_bytes);
+        let restamped = damaged_header.filter(|own| differ_only_in_horizon(own, header));
+        let batch_slack = u64::from(header.records_count.unsigned_abs()) * MAX_HORIZON_BYTES;
         if header.attributes.has_delete_horizon() || restamped.is_some() {
-            self.slack += slack;
+            self.horizon_slack += batch_slack;
         }
-        let size = restamped.map(|own| own.size());
-        let size = size.filter(|size| size.abs_diff(header.size()) <= slack);
-        let size = size.unwrap_or(header.size());
-        if size > self.left() + self.slack && !may_refill {
-            if !self.segment.is_dense_at(self.range.first_offset) && self.range.after.is_none() {
+        let local_size = restamped.map(|own| own.size()).filter(|size| size.abs_diff(header.size()) <= batch_slack);
+        let size = local_size.unwrap_or(header.size());
+        if size > self.uncopied_bytes() + self.horizon_slack && !may_refill {
+            if !self.segment.is_dense_at(self.range.first_offset) && self.range.next_batch.is_none() {
                 return Err(
                     "the missing batches are in the compacted part of the log, where replicas can differ".to_owned()
                 );
@@ -249,7 +262,7 @@ impl<'a> DonorCheck<'a> {
                 header.partition_leader_epoch
             ));
         }
-        if !self.matches_remains(local, batch) && restamped.is_none() {
+        if !self.agrees_with_damaged_bytes(local, batch) && restamped.is_none() {
             return Err(format!(
                 "its batch at {} has other contents than the damaged one had, as after a different compaction",
                 offsets()
@@ -259,43 +272,47 @@ impl<'a> DonorCheck<'a> {
     }
 
     /// Returns the bytes left after the copied batches if they are a torn tail, and not another file's contents.
-    pub(crate) fn tail(&self) -> u64 {
-        let is_foreign = self.range.starts_foreign() && !self.has_checksum;
-        if self.is_at_tail() && !is_foreign { self.left() } else { 0 }
+    pub(crate) fn torn_tail_bytes(&self) -> u64 {
+        // The range may start with another file's bytes (`starts_foreign`), unless a checksum has tied it to this log.
+        let is_foreign = self.range.starts_foreign() && !self.has_matched_checksum;
+        if self.rest_is_torn_tail() && !is_foreign { self.uncopied_bytes() } else { 0 }
     }
 
-    /// Ends the comparison. Returns whether a damaged header still had the checksum of the donor's batch.
+    /// Ends the comparison. It fails unless the copied batches fill the range and something ties the donor to this log.
+    /// Returns whether a damaged header still had the checksum of the donor's batch.
     pub(crate) fn finish(&self) -> Result<bool, String> {
-        if self.left() > self.slack && !self.is_at_tail() {
+        if self.uncopied_bytes() > self.horizon_slack && !self.rest_is_torn_tail() {
             return Err(format!(
                 "it has {} of valid batches where the damaged range has {}",
-                counted(self.copied, "byte"),
+                counted(self.copied_bytes, "byte"),
                 self.range.len
             ));
         }
-        if self.is_short() && (self.copied != self.range.len || self.copied == 0) {
+        // Offsets may stay missing only if the copy has replaced exactly the damaged bytes.
+        if self.lacks_offsets_at_end() && (self.copied_bytes != self.range.len || self.copied_bytes == 0) {
             return Err(format!("it has no valid batch at offset {}", self.next_offset));
         }
-        if self.is_discontinuous && self.copied > self.range.len + self.slack {
+        if self.has_offset_gap && self.copied_bytes > self.range.len + self.horizon_slack {
             return Err("it lacks some of the missing offsets too".to_owned());
         }
-        if self.copied == 0 {
+        if self.copied_bytes == 0 {
             return Err("the missing offsets are compacted here, so its batches can differ".to_owned());
         }
         // Replicas that have the same leader epoch at an offset are equal up to it.
-        if self.is_whole_log() && !self.has_listed_epoch && !self.is_only_copy {
+        if self.covers_whole_log() && !self.has_listed_epoch && !self.is_only_copy {
             return Err("this replica has no valid batch and no leader epoch to compare it with".to_owned());
         }
-        if !self.is_whole_log() && !self.has_neighbor {
+        if !self.covers_whole_log() && !self.has_matched_neighbor {
             return Err("it has neither the batch before the damage nor the one after it".to_owned());
         }
-        Ok(self.has_checksum)
+        Ok(self.has_matched_checksum)
     }
 
+    /// Checks that the batch's leader epoch fits between the neighbors' and agrees with `leader-epoch-checkpoint`.
     fn has_right_epoch(&self, header: &BatchHeader) -> bool {
         let epoch = header.partition_leader_epoch;
         let [before, after] = self.neighbors.map(|neighbor| Some(neighbor?.header.partition_leader_epoch));
-        // A startup can have spoiled the checkpoint. Two equal neighbors leave no choice.
+        // Kafka may have put a corrupt epoch into that file at startup, so two equal neighbors overrule it.
         if before.is_some() && before == after {
             return before == Some(epoch);
         }
@@ -307,18 +324,18 @@ impl<'a> DonorCheck<'a> {
 
     /// Checks that the damaged bytes at the batch's place do not contradict it. They do if their header is equal but
     /// for the checksum, and the contents differ: the donor then has other records, as after a different compaction.
-    fn matches_remains(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> bool {
+    fn agrees_with_damaged_bytes(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> bool {
         let theirs = batch.header();
-        let position = self.range.position + self.copied;
+        let position = self.range.position + self.copied_bytes;
         let Some(ours) = BatchHeader::decode(local.read(position, HEADER_LEN as u64)) else {
             return true;
         };
+        // `CHECKED_FROM` is the first byte that a batch's CRC covers.
         let has_same_bytes = |bytes: &[u8]| bytes.get(CHECKED_FROM..) == batch.bytes().get(CHECKED_FROM..);
         if ours.crc == theirs.crc || has_same_bytes(local.read(position, theirs.size())) {
-            self.has_checksum = true;
+            self.has_matched_checksum = true;
             return true;
         }
-        let crc = ours.crc;
-        ours != BatchHeader { crc, ..*theirs }
+        ours != BatchHeader { crc: ours.crc, ..*theirs }
     }
 }

@@ -1,9 +1,10 @@
 //! Writes the messages of a salvage, which repairs each damaged range of a partition by copying, correcting or dropping
-//! it. They describe each repair, and what consumers, producers and other replicas will notice.
+//! it. They describe each repair, and what consumers, producers and other replicas will notice. A *donor* is the
+//! replica or backup that is copied from, and a *run* is the first and last of some consecutive offsets.
 
 use std::fmt::Write as _;
 
-use super::{RangeRepair, RestoredMarker, Salvage, SalvagedRange, TransactionOutcome, count};
+use super::{RangeRepair, RestoredMarker, Salvage, SalvagedRange, TransactionOutcome, offsets_in_runs};
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Correction, Finding, FindingCode, Severity};
 use crate::terms::{CommandLine, Offset, Position};
@@ -27,10 +28,8 @@ pub(crate) struct ClientEffects<'a> {
     pub(crate) others: Option<&'a [i32]>,
 }
 
-/// Returns a finding for each range, and then one for each effect.
-pub(crate) fn findings(salvage: &Salvage, effects: &ClientEffects<'_>) -> Vec<Finding> {
-    let ranges = salvage.ranges.iter();
-    let mut findings: Vec<_> = ranges.map(|range| range_finding(salvage, range)).collect();
+pub(crate) fn salvage_findings(salvage: &Salvage, effects: &ClientEffects<'_>) -> Vec<Finding> {
+    let mut findings: Vec<_> = salvage.ranges.iter().map(|range| range_finding(salvage, range)).collect();
     let effect = |text: String| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text);
     for rewrite in salvage.rewrites.iter().filter(|rewrite| !rewrite.unreadable.is_empty()) {
         let bytes = rewrite.unreadable.iter().map(|range| range.end - range.start).sum();
@@ -99,7 +98,7 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
     let size = size_text(range.len);
     let place =
         range.offsets.map_or("between two batches".to_owned(), |offsets| format!("at {}", offsets_text(offsets)));
-    let lost = range.lost(salvage.log_start);
+    let lost = range.lost_runs(salvage.log_start);
     let text = match &range.repair {
         RangeRepair::Copy { donor, .. } => format!("Copies the batches {place} from {donor}."),
         RangeRepair::Correct { corrections } if corrections.is_empty() => {
@@ -121,8 +120,9 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
                 format!("Drops {size} of damaged bytes {place}.")
             };
             if !lost.is_empty() {
+                // Unless `is_exact`, some lost offsets were markers or had been compacted away.
                 let bound = if salvage.is_exact { "" } else { "up to " };
-                let records = counted(count(&lost), "record");
+                let records = counted(offsets_in_runs(&lost), "record");
                 let _ = write!(text, " This loses {bound}{records}: {}.", runs_text(&lost));
             }
             text.extend(markers.iter().map(marker_text));
@@ -132,7 +132,7 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
     let finding = if lost.is_empty() {
         Finding::new(FindingCode::RangeRepaired, Severity::Warning, text)
     } else {
-        Finding::new(FindingCode::RangeDropped, Severity::Loss, text).loses(range.len, Some(count(&lost)))
+        Finding::new(FindingCode::RangeDropped, Severity::Loss, text).loses(range.len, Some(offsets_in_runs(&lost)))
     };
     Finding { offset: range.offsets.map(|[first, _]| first), ..finding.file(&range.file).at(Position(range.position)) }
 }
@@ -152,6 +152,7 @@ fn marker_text(marker: &RestoredMarker) -> String {
         TransactionOutcome::Commit => "COMMIT",
         TransactionOutcome::Abort => "ABORT",
     };
+    // `is_decided` means that the operator chose the outcome, because no file shows it.
     let basis = match (marker.is_decided, marker.outcome) {
         (false, _) => String::new(),
         (true, TransactionOutcome::Commit) => ", as you decided".to_owned(),
@@ -164,7 +165,8 @@ fn marker_text(marker: &RestoredMarker) -> String {
     format!(" Writes the {kind} marker of producer {} at offset {}{basis}.", marker.producer_id, marker.offset)
 }
 
-/// Returns the chance that random damage in a batch of `size` bytes is taken for one flipped bit.
+/// Returns the chance that random damage in a batch of `size` bytes is taken for one flipped bit: each of its
+/// `8 * size` bits explains one of the 2^32 values of the CRC.
 pub(super) fn chance_text(size: u64) -> String {
     format!("1 in {}", (1_u64 << 29) / size.max(1))
 }
@@ -180,10 +182,10 @@ pub(crate) fn runs_text(runs: &[[Offset; 2]]) -> String {
         .iter()
         .take(MAX_RUNS)
         .map(|[first, last]| if first == last { first.to_string() } else { format!("{first} to {last}") });
-    let noun = if count(runs) == 1 { "offset" } else { "offsets" };
+    let noun = if offsets_in_runs(runs) == 1 { "offset" } else { "offsets" };
     let mut text = format!("{noun} {}", named.collect::<Vec<_>>().join(", "));
     if let Some(rest) = runs.get(MAX_RUNS..).filter(|rest| !rest.is_empty()) {
-        let _ = write!(text, " and {} more", count(rest));
+        let _ = write!(text, " and {} more", offsets_in_runs(rest));
     }
     text
 }

@@ -23,11 +23,11 @@ use crate::log::Correction;
 use crate::terms::{Offset, ProducerEpoch, ProducerId};
 
 pub(crate) use donor::{DonorBatch, DonorCheck, Neighbor};
-pub(crate) use fill::{DroppedOffsets, filling};
-pub(crate) use findings::{ClientEffects, findings, offsets_text, runs_text};
+pub(crate) use fill::{DroppedOffsets, gap_batches};
+pub(crate) use findings::{ClientEffects, offsets_text, runs_text, salvage_findings};
 pub(crate) use rules::{SalvageRefusal, check_ambiguous, check_drop, check_large_correction};
-pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};
-pub(crate) use transactions::{Aborts, TransactionEvidence, TransactionTracker, TxnIndex};
+pub(crate) use steps::{RebuiltFile, append_recovery, repaired_epochs, salvage_steps};
+pub(crate) use transactions::{AbortTracker, TransactionEvidence, TransactionTracker, TxnIndex};
 
 /// The repairs of one partition.
 ///
@@ -48,30 +48,27 @@ pub struct Salvage {
 impl Salvage {
     /// Returns the first and the last offset of each run of lost offsets.
     pub fn lost_offsets(&self) -> Vec<[Offset; 2]> {
-        let ranges = self.ranges.iter();
-        ranges.flat_map(|range| range.lost(self.log_start)).collect()
+        self.ranges.iter().flat_map(|range| range.lost_runs(self.log_start)).collect()
     }
 
     /// Returns the most records that are lost: one for each lost offset, and those that a chosen ABORT hides.
     pub(crate) fn lost_records(&self) -> u64 {
         let hidden = self.markers().filter_map(|marker| marker.hidden_records);
-        count(&self.lost_offsets()).saturating_add(hidden.map(NonZeroU64::get).sum())
+        offsets_in_runs(&self.lost_offsets()).saturating_add(hidden.map(NonZeroU64::get).sum())
     }
 
-    /// Returns the size of the ranges whose records are lost.
     pub(crate) fn lost_bytes(&self) -> u64 {
-        let ranges = self.ranges.iter();
-        let lost = ranges.filter(|range| !range.lost(self.log_start).is_empty());
+        let lost = self.ranges.iter().filter(|range| !range.lost_runs(self.log_start).is_empty());
         lost.map(|range| range.len).sum()
     }
 
     /// Checks whether each of these transactions, named by its first offset, gets a marker with this outcome.
-    pub(crate) fn follows(&self, decisions: &BTreeMap<Offset, TransactionOutcome>) -> bool {
+    pub(crate) fn has_outcomes(&self, decisions: &BTreeMap<Offset, TransactionOutcome>) -> bool {
         let written: BTreeMap<_, _> = self.markers().map(|marker| (marker.first_offset, marker.outcome)).collect();
         decisions.iter().all(|(first, outcome)| written.get(first) == Some(outcome))
     }
 
-    /// Returns the markers that it writes.
+    /// Returns the transaction markers that the salvage writes into dropped ranges.
     pub(crate) fn markers(&self) -> impl Iterator<Item = &RestoredMarker> {
         self.ranges.iter().flat_map(|range| match &range.repair {
             RangeRepair::Drop { markers } => markers.as_slice(),
@@ -85,7 +82,7 @@ impl Salvage {
     }
 
     /// Returns the new bytes that the rewritten segments contain.
-    pub(crate) fn contents(&mut self) -> impl Iterator<Item = &mut StepContent> {
+    pub(crate) fn new_contents_mut(&mut self) -> impl Iterator<Item = &mut StepContent> {
         let parts = self.rewrites.iter_mut().flat_map(|rewrite| &mut rewrite.parts);
         parts.filter_map(|part| match part {
             RewritePart::New(content) => Some(content),
@@ -94,8 +91,7 @@ impl Salvage {
     }
 }
 
-/// Returns how many offsets these runs have.
-pub(crate) fn count(runs: &[[Offset; 2]]) -> u64 {
+pub(crate) fn offsets_in_runs(runs: &[[Offset; 2]]) -> u64 {
     let lens = runs.iter().map(|[first, last]| last.0.abs_diff(first.0));
     lens.fold(0, |sum, len| sum.saturating_add(len).saturating_add(1))
 }
@@ -116,18 +112,20 @@ pub(crate) struct SalvagedRange {
 impl SalvagedRange {
     pub(crate) const CHECKED_BYTES: u64 = 1 << 20;
 
-    /// Returns the runs of offsets from `log_start` that the repair does not restore.
-    pub(crate) fn lost(&self, log_start: Offset) -> Vec<[Offset; 2]> {
+    /// Returns the runs (first and last offset) from `log_start` on that the repair does not restore.
+    pub(crate) fn lost_runs(&self, log_start: Offset) -> Vec<[Offset; 2]> {
         let (RangeRepair::Drop { markers }, Some([first, last])) = (&self.repair, self.offsets) else {
             return Vec::new();
         };
         let mut from = first.max(log_start);
         let mut runs = Vec::new();
-        // Only a `.txnindex` tells where a marker was. Any other marker can have taken the offset of a record.
+        // The offset of a restored marker is not lost if the marker is known to have been there. That is so if the
+        // range had room only for the markers, or for an ABORT that the `.txnindex` lists. Any other marker may now
+        // have the offset of a lost record.
         let has_no_data = self.len == fill::MARKER_SIZE * markers.len() as u64;
         let is_listed = |marker: &RestoredMarker| marker.outcome == TransactionOutcome::Abort && !marker.is_decided;
-        let certain = markers.iter().filter(|marker| has_no_data || is_listed(marker));
-        for until in certain.map(|marker| marker.offset).chain([last.plus(1)]) {
+        let known_markers = markers.iter().filter(|marker| has_no_data || is_listed(marker));
+        for until in known_markers.map(|marker| marker.offset).chain([last.plus(1)]) {
             runs.extend((from < until).then(|| [from, until.plus(-1)]));
             from = from.max(until.plus(1));
         }
@@ -221,12 +219,12 @@ impl RewritePart {
     }
 
     /// Returns the parts that keep `range` of the old file, with zeros in place of its bad sectors.
-    pub(crate) fn keeping(range: Range<u64>, unreadable: &[Range<u64>]) -> Vec<Self> {
+    pub(crate) fn keeping_range(range: Range<u64>, unreadable: &[Range<u64>]) -> Vec<Self> {
         let first = unreadable.partition_point(|gap| gap.end <= range.start);
-        let inside = unreadable.iter().skip(first);
-        let inside = inside.take_while(|gap| gap.start < range.end).cloned();
+        let inside = unreadable.iter().skip(first).take_while(|gap| gap.start < range.end).cloned();
         let mut parts = Vec::new();
         let mut position = range.start;
+        // The empty range at the end keeps the bytes after the last bad sector.
         for bad in inside.chain(std::iter::once(range.end..range.end)) {
             let start = bad.start.max(position);
             let end = bad.end.min(range.end);
@@ -243,11 +241,16 @@ impl RewritePart {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct SalvageChoices {
+    /// The partition dir to copy batches from (`--from`).
     pub(crate) from: Option<PathBuf>,
+    /// Whether the operator states that no other replica has the damaged records, so that they may be dropped.
     pub(crate) no_other_copy: bool,
+    /// Whether a flipped bit is corrected in a batch above 1 MiB too, where other damage can look like one.
     pub(crate) accepts_large_correction: bool,
+    /// An *ambiguous* batch is intact, but may be another log's or have other offsets.
     pub(crate) keeps_ambiguous: bool,
     pub(crate) drops_ambiguous: bool,
+    /// The chosen outcomes, by the transaction's first offset.
     pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
 }
 

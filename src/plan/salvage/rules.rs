@@ -4,10 +4,10 @@
 //! backup), corrects them, or drops them. Batches are *ambiguous* if they are intact, but no file shows whether they
 //! belong at that place in the log.
 
-use super::findings::{brokers_text, runs_text};
+use super::findings::{brokers_text, chance_text, runs_text};
 use crate::format::compression::Compression;
 use crate::format::quantity::size_text;
-use crate::log::{Corrected, Correction, DamagedRange, Defect, Finding, SegmentSource, valid_at};
+use crate::log::{CorrectedBatch, Correction, DamagedRange, Defect, Finding, SegmentSource, valid_header_at};
 use crate::plan::RecoveryInputs;
 use crate::terms::{CommandLine, Offset, Position, ProducerId};
 
@@ -16,10 +16,9 @@ const LARGE_BATCH: u64 = 1 << 20;
 const USE_DONOR: &str = "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
 const USE_BACKUP: &str = "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
 
-fn drop_ambiguous() -> String {
+fn drop_ambiguous_advice() -> String {
     format!(
-        "To give these batches up, save them with {}, and run \
-                              {} with --drop-ambiguous.",
+        "To give these batches up, save them with {}, and run {} with --drop-ambiguous.",
         CommandLine::export().keep_ambiguous(),
         CommandLine::salvage()
     )
@@ -30,6 +29,7 @@ fn drop_ambiguous() -> String {
 pub(crate) struct SalvageRefusal {
     /// In lower case and without a final period.
     pub(crate) cause: String,
+    /// The advice for the operator's next step.
     next: String,
     /// What takes the place of `next` if no other replica exists.
     next_if_sole: Option<String>,
@@ -44,25 +44,24 @@ impl SalvageRefusal {
         Self { cause: cause.into(), next: next.into(), next_if_sole: None, transaction: None, ambiguous: None }
     }
 
-    /// Returns a refusal whose advice is to copy the batches from a donor. `or` is an alternative that follows that
-    /// advice.
-    fn without_donor(cause: String, or: &str) -> Self {
-        let next = |donor| format!("{donor} {or}").trim_end().to_owned();
-        Self::new(cause, next(USE_DONOR)).if_sole(next(USE_BACKUP))
+    /// Returns a refusal whose advice is to copy the batches from a donor. The `alternative` follows that advice.
+    fn needing_donor(cause: String, alternative: &str) -> Self {
+        let next = |donor| format!("{donor} {alternative}").trim_end().to_owned();
+        Self::new(cause, next(USE_DONOR)).with_next_if_sole(next(USE_BACKUP))
     }
 
     /// Returns a refusal that only another kind of repair gets around.
     pub(crate) fn beyond_repair(cause: String) -> Self {
         let next =
             format!("Refetch the replica from the leader, or choose another repair in {}.", CommandLine::recover());
-        Self::new(cause, next).if_sole(format!("Choose another repair in {}.", CommandLine::recover()))
+        Self::new(cause, next).with_next_if_sole(format!("Choose another repair in {}.", CommandLine::recover()))
     }
 
-    fn about(self, range: &DamagedRange) -> Self {
+    fn at_ambiguous(self, range: &DamagedRange) -> Self {
         Self { ambiguous: Some(Position(range.position)), ..self }
     }
 
-    fn if_sole(self, next: impl Into<String>) -> Self {
+    fn with_next_if_sole(self, next: impl Into<String>) -> Self {
         Self { next_if_sole: Some(next.into()), ..self }
     }
 
@@ -80,18 +79,18 @@ impl SalvageRefusal {
         let cause = format!(
             "the transaction of producer {id} from offset {first} may have ended in the damaged bytes, and no file shows how"
         );
-        let or = format!(
+        let alternative = format!(
             "Or decide with {}: --transaction {first}=commit delivers its records to \
              read_committed consumers, and --transaction {first}=abort hides them.",
             CommandLine::salvage()
         );
-        Self { transaction: Some(first), ..Self::without_donor(cause, &or) }
+        Self { transaction: Some(first), ..Self::needing_donor(cause, &alternative) }
     }
 
     pub(super) fn no_offset_for_marker(id: ProducerId, first: Offset) -> Self {
         let cause =
             format!("no lost offset is left for the marker of the transaction of producer {id} from offset {first}");
-        Self::without_donor(cause, "")
+        Self::needing_donor(cause, "")
     }
 
     pub(super) fn unused_decision(first: Offset) -> Self {
@@ -102,11 +101,10 @@ impl SalvageRefusal {
     }
 }
 
-/// Refuses to correct a bit in a large batch, unless its codec has a checksum of its own.
-pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<SalvageRefusal> {
+/// Refuses to correct a bit in a large batch, unless it is compressed with gzip, which has a checksum of its own.
+pub(crate) fn check_large_correction(corrected: &CorrectedBatch) -> Option<SalvageRefusal> {
     let header = &corrected.header;
-    let mut corrections = corrected.corrections.iter();
-    let is_risky = corrections.any(|correction| matches!(correction, Correction::Bit { .. }))
+    let is_risky = corrected.corrections.iter().any(|correction| matches!(correction, Correction::Bit { .. }))
         && header.size() > LARGE_BATCH
         && header.attributes.compression() != Ok(Compression::Gzip);
     is_risky.then(|| {
@@ -114,40 +112,43 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<SalvageRef
             "the batch at offset {} has {}, so other damage looks like its flipped bit with a chance of {}",
             header.base_offset,
             size_text(header.size()),
-            super::findings::chance_text(header.size())
+            chance_text(header.size())
         );
-        let or = format!("To accept the risk, run {} with --accept-large-correction.", CommandLine::salvage());
-        SalvageRefusal::without_donor(cause, &or)
+        let alternative = format!("To accept the risk, run {} with --accept-large-correction.", CommandLine::salvage());
+        SalvageRefusal::needing_donor(cause, &alternative)
     })
 }
 
-/// Refuses to drop intact batches that may be this log's. `would_keep` says that the operator keeps all batches that fit.
+/// Refuses to drop intact batches that may be this log's. `would_keep` says that `--keep-ambiguous` is given already.
 pub(crate) fn check_ambiguous(
     source: &mut impl SegmentSource,
     range: &DamagedRange,
     file: &str,
     would_keep: bool,
 ) -> Option<SalvageRefusal> {
+    // With a `doubt`, an intact batch can be read in two ways, and both fit the evidence.
     if let Some(doubt) = range.doubt {
-        let cause = format!("near byte {} of {file}, {}", range.position, doubt.readings());
+        let cause = format!("near byte {} of {file}, {}", range.position, doubt.readings_text());
         let keep = if would_keep {
             "These batches cannot stay, because their offsets overlap others.".to_owned()
         } else {
             format!("To keep these batches as they are, run {} with --keep-ambiguous.", CommandLine::salvage())
         };
-        let or = format!("{keep} {}", drop_ambiguous());
-        return Some(SalvageRefusal::without_donor(cause, &or).about(range));
+        let alternative = format!("{keep} {}", drop_ambiguous_advice());
+        return Some(SalvageRefusal::needing_donor(cause, &alternative).at_ambiguous(range));
     }
     check_overlap(source, range, file).or_else(|| check_misplaced(source, range, file))
 }
 
 /// Refuses to drop intact records because of a header field that cannot be corrected.
 fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<SalvageRefusal> {
+    // Intact batches can be at the start of the range, unless that may be another file's bytes (`starts_foreign`), and
+    // where the scan last found one.
     let first = (!range.starts_foreign()).then_some(range.position);
     let last = range.last_intact.filter(|position| *position >= range.position);
     let (position, header) = first.into_iter().chain(last).find_map(|mut position| {
         loop {
-            let header = valid_at(source, position, range.end())?;
+            let header = valid_header_at(source, position, range.end())?;
             if header.records_count > 0 && !header.attributes.is_control() {
                 return Some((position, header));
             }
@@ -159,11 +160,13 @@ fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: 
          leader epoch {}, and no file shows the right values",
         header.base_offset, header.partition_leader_epoch
     );
-    Some(SalvageRefusal::without_donor(cause, &drop_ambiguous()).about(range))
+    Some(SalvageRefusal::needing_donor(cause, &drop_ambiguous_advice()).at_ambiguous(range))
 }
 
-/// Refuses to drop batches for which there are too few offsets, because their neighbor may be the wrong one.
+/// Refuses to drop intact batches that need more offsets than the valid batches around them leave free. No checksum
+/// covers a base offset, so the wrong one may be that of a neighbor.
 fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<SalvageRefusal> {
+    // The offsets in bytes that may be another file's prove nothing.
     if range.starts_foreign() {
         return None;
     }
@@ -171,7 +174,7 @@ fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &s
     let mut position = range.position;
     let mut offsets = 0_i64;
     while offsets <= free_offsets
-        && let Some(header) = valid_at(source, position, range.end())
+        && let Some(header) = valid_header_at(source, position, range.end())
     {
         position += header.size();
         offsets += i64::from(header.last_offset_delta) + 1;
@@ -182,8 +185,8 @@ fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &s
             range.position
         );
         SalvageRefusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
-            .if_sole(format!("{USE_BACKUP} {}", drop_ambiguous()))
-            .about(range)
+            .with_next_if_sole(format!("{USE_BACKUP} {}", drop_ambiguous_advice()))
+            .at_ambiguous(range)
     })
 }
 
@@ -206,6 +209,7 @@ pub(crate) fn check_drop(
     );
     let name = inputs.topic_partition.to_string();
     let replicas = inputs.replicas.as_ref();
+    // Suggest a refetch only if nothing forbids giving up local records, such as this broker being in the ISR.
     let refetch = if replicas.is_some_and(|replicas| replicas.forbids_set_aside(inputs.now).is_none()) {
         format!(
             " Or let this broker fetch them again: {}.",

@@ -1,8 +1,7 @@
 //! Decides which transaction markers the dropped ranges held, and which entries each `.txnindex` needs.
 //!
-//! A *gap* or *dropped range* is damaged bytes that a salvage removes. The module follows the producers of a log, and
-//! notes their state on both sides of the gaps, which it calls a *crossing*. A broker tells consumers of an abort only
-//! from the `.txnindex`.
+//! A *gap* or *dropped range* is damaged bytes that a salvage removes. `TransactionTracker` follows producers across
+//! the gaps. `AbortTracker` then works out the `.txnindex` files, from which alone a broker tells consumers of an abort.
 //!
 //! Without its marker, a transaction takes the outcome of the producer's next one, or hangs. The evidence is:
 //!
@@ -35,7 +34,7 @@ struct TransactionalProducer {
     open_records: u64,
     /// The number of gaps before that batch.
     gaps_before: usize,
-    /// Its latest crossing, until a marker follows.
+    /// The index of its latest `Crossing`, until a marker follows.
     crossing: Option<usize>,
 }
 
@@ -44,7 +43,7 @@ impl TransactionalProducer {
         Self { epoch, coordinator_epoch: 0, open: None, open_records: 0, gaps_before, crossing: None }
     }
 
-    fn cross(&self, producer_id: ProducerId, gaps: usize, next: Option<BatchHeader>) -> Crossing {
+    fn crossing_until(&self, producer_id: ProducerId, gaps: usize, next: Option<BatchHeader>) -> Crossing {
         Crossing { producer_id, before: *self, gaps: self.gaps_before..gaps, next, commits_later: false }
     }
 }
@@ -53,7 +52,9 @@ impl TransactionalProducer {
 #[derive(Debug, Clone)]
 struct Crossing {
     producer_id: ProducerId,
+    /// The producer after its last batch before the gaps.
     before: TransactionalProducer,
+    /// The indexes of the gaps in `TransactionTracker::gaps`.
     gaps: Range<usize>,
     /// Its first batch after the gaps.
     next: Option<BatchHeader>,
@@ -67,12 +68,13 @@ pub(crate) struct TransactionTracker {
     pub(crate) gaps: Vec<DroppedOffsets>,
     producers: HashMap<ProducerId, TransactionalProducer>,
     crossings: Vec<Crossing>,
-    /// The offsets of the surviving ABORT markers that end data.
+    /// The offsets of the surviving ABORT markers that follow their transaction's data without a gap. A complete
+    /// `.txnindex` must list them.
     aborts: Vec<Offset>,
     /// For each snapshot after the first gap, the first offset of each open transaction.
     snapshots: BTreeMap<Offset, HashMap<ProducerId, Offset>>,
     /// The idempotent producers whose last batch before a snapshot is lost, by that batch's last offset.
-    pub(crate) last_batches: BTreeMap<Offset, SnapshotEntry>,
+    pub(crate) lost_last_batches: BTreeMap<Offset, SnapshotEntry>,
     /// Whether the log has batches of producers that are idempotent but not transactional.
     pub(crate) has_idempotent: bool,
 }
@@ -80,6 +82,7 @@ pub(crate) struct TransactionTracker {
 impl TransactionTracker {
     /// Adds the producers that have ended a transaction before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
+        // Only a marker sets a producer's coordinator epoch.
         for entry in entries.iter().filter(|entry| entry.coordinator_epoch >= 0) {
             let state = TransactionalProducer {
                 coordinator_epoch: entry.coordinator_epoch,
@@ -91,6 +94,7 @@ impl TransactionTracker {
 
     /// Returns the first offset of the oldest transaction that was open at a gap that can have held its marker.
     pub(crate) fn first_in_doubt(&self) -> Option<Offset> {
+        // A gap that was exactly one data batch (`only_batch`) held no marker.
         let last = self.gaps.iter().rposition(|gap| gap.only_batch.is_none())?;
         let crossed = self.crossings.iter().map(|crossing| &crossing.before);
         let states = crossed.chain(self.producers.values());
@@ -109,10 +113,11 @@ impl TransactionTracker {
         let has_crossed = state.gaps_before < gaps;
         if has_crossed {
             state.crossing = Some(self.crossings.len());
-            let crossing = state.cross(header.producer_id, gaps, Some(*header));
+            let crossing = state.crossing_until(header.producer_id, gaps, Some(*header));
             self.crossings.push(crossing);
         }
-        (state.epoch, state.gaps_before) = (header.producer_epoch, gaps);
+        state.epoch = header.producer_epoch;
+        state.gaps_before = gaps;
         if !header.attributes.is_control() {
             let first = state.open.map_or(header.base_offset, |[first, _]| first);
             state.open = Some([first, header.last_offset()]);
@@ -131,22 +136,22 @@ impl TransactionTracker {
         }
     }
 
-    /// Adds a snapshot. `is_here` is set if no batch from its offset on was added yet.
-    pub(crate) fn on_snapshot(&mut self, offset: Offset, entries: &[SnapshotEntry], is_here: bool) {
+    /// Adds a snapshot. `is_in_order` is set if no batch from its offset on was added yet.
+    pub(crate) fn on_snapshot(&mut self, offset: Offset, entries: &[SnapshotEntry], is_in_order: bool) {
         let mut open = HashMap::new();
         for entry in entries {
             let id = entry.producer_id;
             let Some(first) = entry.current_txn_first_offset else {
                 let is_idempotent = entry.coordinator_epoch < 0 && !self.producers.contains_key(&id);
                 self.has_idempotent |= is_idempotent;
-                if is_idempotent && DroppedOffsets::find(&self.gaps, entry.last_offset).is_some() {
-                    self.last_batches.insert(entry.last_offset, *entry);
+                if is_idempotent && DroppedOffsets::index_containing(&self.gaps, entry.last_offset).is_some() {
+                    self.lost_last_batches.insert(entry.last_offset, *entry);
                 }
                 continue;
             };
             open.insert(id, first);
-            if is_here {
-                self.adopt(entry, first);
+            if is_in_order {
+                self.adopt_open_transaction(entry, first);
             }
         }
         if !self.gaps.is_empty() {
@@ -154,8 +159,9 @@ impl TransactionTracker {
         }
     }
 
-    /// Adds an open transaction whose batches are deleted or lost. Without its marker it would hang all the same.
-    fn adopt(&mut self, entry: &SnapshotEntry, first: Offset) {
+    /// Adds a transaction that is open in a snapshot, but whose batches are deleted or lost. It still needs a marker,
+    /// or it would hang.
+    fn adopt_open_transaction(&mut self, entry: &SnapshotEntry, first: Offset) {
         let id = entry.producer_id;
         let gaps = self.gaps.len();
         let state = self.producers.entry(id);
@@ -164,7 +170,7 @@ impl TransactionTracker {
             return;
         }
         if state.gaps_before < gaps {
-            self.crossings.push(state.cross(id, gaps, None));
+            self.crossings.push(state.crossing_until(id, gaps, None));
         }
         *state = TransactionalProducer {
             coordinator_epoch: entry.coordinator_epoch.max(0),
@@ -174,10 +180,10 @@ impl TransactionTracker {
     }
 
     /// Adds the crossings of the producers that have no batch after the last gap.
-    fn finish(&mut self) {
+    fn add_final_crossings(&mut self) {
         let gaps = self.gaps.len();
         let silent = self.producers.iter().filter(|(_, state)| state.gaps_before < gaps);
-        let mut last: Vec<_> = silent.map(|(id, state)| state.cross(*id, gaps, None)).collect();
+        let mut last: Vec<_> = silent.map(|(id, state)| state.crossing_until(*id, gaps, None)).collect();
         last.order_by_key(|crossing| crossing.producer_id);
         self.crossings.extend(last);
     }
@@ -187,71 +193,72 @@ impl TransactionTracker {
         self.snapshots.last_key_value().is_some_and(|(offset, _)| *offset > gap.last)
     }
 
-    /// Checks whether the log has any transactional producer.
-    pub(crate) fn exist(&self) -> bool {
+    pub(crate) fn has_transactions(&self) -> bool {
         !self.producers.is_empty()
     }
 
     /// Returns the markers to write into the gaps, by offset: the aborts that a `.txnindex` lists, the proven commits,
     /// and the operator's decisions. Any other transaction that may have ended in a gap causes a refusal. Call this
     /// once, after the last batch.
-    pub(crate) fn markers(
+    pub(crate) fn decide_markers(
         &mut self,
         evidence: &TransactionEvidence<'_>,
     ) -> Result<BTreeMap<Offset, RestoredMarker>, Vec<SalvageRefusal>> {
-        self.finish();
+        self.add_final_crossings();
         let mut aborted: HashMap<ProducerId, Vec<AbortedTxn>> = HashMap::new();
         for entry in evidence.indexes.values().flat_map(|index| &index.entries) {
             aborted.entry(entry.producer_id).or_default().push(*entry);
         }
         let mut markers = self.listed_aborts(evidence);
-        let mut missing = self.missing(evidence, &aborted);
+        let mut transactions = self.unended_transactions(evidence, &aborted);
         // Each marker takes the first free offset in its window. Proven commits go first, the earliest deadline first.
-        missing.order_by_key(|missing| (!missing.is_committed, missing.window.end, missing.first_offset));
+        transactions.order_by_key(|unended| (!unended.is_committed, unended.window.end, unended.first_offset));
         let mut refusals = Vec::new();
-        let mut unused: BTreeSet<Offset> = evidence.decisions.keys().copied().collect();
-        let mut decided = BTreeSet::new();
-        for unended in missing {
-            let free = self.offsets_for(&unended).find(|at| !markers.contains_key(at));
+        let mut unused_decisions: BTreeSet<Offset> = evidence.decisions.keys().copied().collect();
+        let mut decided_offsets = BTreeSet::new();
+        for unended in transactions {
+            let free_offset = self.marker_offsets(&unended).find(|at| !markers.contains_key(at));
             let id = unended.crossing.producer_id;
             let first = unended.first_offset;
             let decision = if unended.is_committed { None } else { evidence.decisions.get(&first) };
-            let outcome = unended.is_committed.then_some(TransactionOutcome::Commit);
-            match (free, outcome.or(decision.copied())) {
+            let outcome = if unended.is_committed { Some(TransactionOutcome::Commit) } else { decision.copied() };
+            match (free_offset, outcome) {
                 (Some(offset), Some(outcome)) => {
                     let mut marker = marker(id, &unended.crossing.before, [first, offset], outcome);
                     marker.is_decided = decision.is_some();
                     if marker.is_decided {
-                        unused.remove(&first);
-                        decided.insert(offset);
+                        unused_decisions.remove(&first);
+                        decided_offsets.insert(offset);
                         if outcome == TransactionOutcome::Abort {
-                            // The count includes an earlier transaction that ended in a gap.
+                            // `open_records` can include an earlier transaction that ended in a gap, so cap it.
                             let records = unended.crossing.before.open_records.min(offset.0.abs_diff(first.0));
                             marker.hidden_records = NonZeroU64::new(records);
                         }
                     }
                     markers.insert(offset, marker);
                 }
-                // Proven markers fill the gaps, so this transaction did not end in them.
-                (None, _) if !unended.is_committed && !self.offsets_for(&unended).any(|at| decided.contains(&at)) => {}
+                // Proven markers take every offset at which this transaction could have ended, so it continues.
+                (None, _)
+                    if !unended.is_committed
+                        && !self.marker_offsets(&unended).any(|at| decided_offsets.contains(&at)) => {}
                 (None, _) => refusals.push(SalvageRefusal::no_offset_for_marker(id, first)),
                 (Some(_), None) => refusals.push(SalvageRefusal::unknown_transaction(id, first)),
             }
         }
-        refusals.extend(unused.into_iter().map(SalvageRefusal::unused_decision));
+        refusals.extend(unused_decisions.into_iter().map(SalvageRefusal::unused_decision));
         if refusals.is_empty() { Ok(markers) } else { Err(refusals) }
     }
 
     /// Returns an ABORT for each entry that ends in a gap, even if no record of it survives. Otherwise consumers would
     /// skip the producer's later records.
     fn listed_aborts(&self, evidence: &TransactionEvidence<'_>) -> BTreeMap<Offset, RestoredMarker> {
-        let crossings = self.crossings.iter();
-        let states: BTreeMap<_, _> =
-            crossings.map(|crossing| ((crossing.producer_id, crossing.gaps.start), crossing.before)).collect();
+        let states =
+            self.crossings.iter().map(|crossing| ((crossing.producer_id, crossing.gaps.start), crossing.before));
+        let states: BTreeMap<_, _> = states.collect();
         let entries = evidence.indexes.values().flat_map(|index| &index.entries);
         let lost = entries.filter_map(|entry| {
             let id = entry.producer_id;
-            let gap = DroppedOffsets::find(&self.gaps, entry.last_offset)?;
+            let gap = DroppedOffsets::index_containing(&self.gaps, entry.last_offset)?;
             let known = states.range((id, 0)..=(id, gap)).next_back();
             let state = known.map_or(TransactionalProducer::new(ProducerEpoch(0), 0), |(_, state)| *state);
             let offsets = [entry.first_offset, entry.last_offset];
@@ -261,17 +268,16 @@ impl TransactionTracker {
     }
 
     /// Returns the transactions whose marker may have been in a gap, and is not listed in a `.txnindex`.
-    fn missing(
+    fn unended_transactions(
         &self,
         evidence: &TransactionEvidence<'_>,
         aborted: &HashMap<ProducerId, Vec<AbortedTxn>>,
-    ) -> Vec<Missing<'_>> {
-        let indexes = evidence.indexes.iter();
-        let complete = indexes.map(|(base, index)| (*base, index.complete_until(&self.aborts)));
+    ) -> Vec<UnendedTransaction<'_>> {
+        let complete = evidence.indexes.iter().map(|(base, index)| (*base, index.complete_until(&self.aborts)));
         let complete: BTreeMap<Offset, Offset> = complete.collect();
         // Where a transaction ended in a gap, the batches after that gap belong to a new one.
         let mut restarts: HashMap<ProducerId, Offset> = HashMap::new();
-        let mut missing = Vec::new();
+        let mut unended = Vec::new();
         for crossing in &self.crossings {
             let Some([first, last]) = crossing.before.open else {
                 continue;
@@ -283,8 +289,8 @@ impl TransactionTracker {
             let has_ended = match self.fate(crossing, last, entry, &complete) {
                 Fate::Continues => false,
                 Fate::Aborted => true,
-                Fate::Missing { window, is_committed } => {
-                    missing.push(Missing { crossing, first_offset, window, is_committed });
+                Fate::LacksMarker { window, is_committed } => {
+                    unended.push(UnendedTransaction { crossing, first_offset, window, is_committed });
                     is_committed || evidence.decisions.contains_key(&first_offset)
                 }
             };
@@ -292,7 +298,7 @@ impl TransactionTracker {
                 restarts.insert(id, next.base_offset);
             }
         }
-        missing
+        unended
     }
 
     /// Judges a transaction whose records survive up to `last`, by the table in the module comment. `entry` is the
@@ -309,11 +315,14 @@ impl TransactionTracker {
         let covering = entry.filter(|entry| entry.first_offset <= last);
         match covering {
             Some(abort) if abort.last_offset >= next => return Fate::Continues,
-            Some(abort) if DroppedOffsets::find(&self.gaps, abort.last_offset).is_some() => return Fate::Aborted,
+            Some(abort) if DroppedOffsets::index_containing(&self.gaps, abort.last_offset).is_some() => {
+                return Fate::Aborted;
+            }
             _ => {}
         }
         let has_new_epoch =
             |header: &&BatchHeader| !header.attributes.is_control() && header.producer_epoch > crossing.before.epoch;
+        // The offsets by which the transaction had ended, according to the next batch, the entry and the snapshots.
         let mut ends = vec![crossing.next.as_ref().filter(has_new_epoch).map(|_| next)];
         ends.push(entry.map(|entry| entry.first_offset).filter(|first| *first > last));
         let mut open_until = last.plus(1);
@@ -327,31 +336,37 @@ impl TransactionTracker {
         }
         let ended_by = ends.into_iter().flatten().filter(|end| *end <= next).min();
         let window = open_until..ended_by.unwrap_or(next);
-        let mut gaps = self.gaps_for(crossing, &window).peekable();
+        let mut gaps = self.marker_gaps(crossing, &window).peekable();
         if gaps.peek().is_none() {
             return Fate::Continues;
         }
+        // A missing entry rules out an abort only if the gap's `.txnindex` is complete, and was not deleted with a
+        // whole segment (`may_lack_segment`).
         let is_not_aborted = covering.is_none()
-            && gaps
-                .all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|until| gap.last < *until));
+            && gaps.all(|gap| {
+                !gap.may_lack_segment && complete.get(&gap.segment_base).is_some_and(|until| gap.last < *until)
+            });
+        // The next marker commits these records too, so it does not matter whether a COMMIT was lost in the gap.
         if is_not_aborted && ended_by.is_none() && crossing.commits_later {
             return Fate::Continues;
         }
-        Fate::Missing { window, is_committed: is_not_aborted && ended_by.is_some() }
+        Fate::LacksMarker { window, is_committed: is_not_aborted && ended_by.is_some() }
     }
 
     /// Returns the gaps of a crossing that can have held a marker within `window`.
-    fn gaps_for(&self, crossing: &Crossing, window: &Range<Offset>) -> impl Iterator<Item = &DroppedOffsets> + use<'_> {
-        let start = window.start;
-        let end = window.end;
+    fn marker_gaps(
+        &self,
+        crossing: &Crossing,
+        window: &Range<Offset>,
+    ) -> impl Iterator<Item = &DroppedOffsets> + use<'_> {
+        let Range { start, end } = *window;
         let gaps = self.gaps.get(crossing.gaps.clone()).unwrap_or_default().iter();
         gaps.filter(move |gap| gap.only_batch.is_none() && start <= gap.last && gap.first < end)
     }
 
-    fn offsets_for(&self, missing: &Missing<'_>) -> impl Iterator<Item = Offset> + use<'_> {
-        let start = missing.window.start;
-        let end = missing.window.end;
-        let gaps = self.gaps_for(missing.crossing, &missing.window);
+    fn marker_offsets(&self, unended: &UnendedTransaction<'_>) -> impl Iterator<Item = Offset> + use<'_> {
+        let Range { start, end } = unended.window;
+        let gaps = self.marker_gaps(unended.crossing, &unended.window);
         gaps.flat_map(move |gap| (gap.first.max(start).0..gap.last.plus(1).min(end).0).map(Offset))
     }
 }
@@ -374,8 +389,7 @@ impl TxnIndex {
             let rises = std::mem::replace(&mut lowest, entry.last_offset.plus(1)) <= entry.last_offset;
             rises && entry.version == txn_index::VERSION && entry.first_offset <= entry.last_offset
         };
-        let entries = txn_index::decode(bytes.unwrap_or_default()).take_while(is_valid);
-        let entries: Vec<_> = entries.collect();
+        let entries: Vec<_> = txn_index::decode(bytes.unwrap_or_default()).take_while(is_valid).collect();
         Self {
             is_intact: bytes.is_some_and(|bytes| bytes.len() == entries.len() * txn_index::ENTRY_LEN),
             entries,
@@ -384,37 +398,34 @@ impl TxnIndex {
         }
     }
 
-    /// Checks whether the file has an entry for the ABORT at this offset.
     fn lists(&self, abort: Offset) -> bool {
-        let entries = &self.entries;
-        entries.binary_search_by_key(&abort, |entry| entry.last_offset).is_ok()
+        self.entries.binary_search_by_key(&abort, |entry| entry.last_offset).is_ok()
     }
 
     /// Returns the offset below which the file lists every abort of its segment. `aborts` are the surviving ones.
     fn complete_until(&self, aborts: &[Offset]) -> Offset {
         let first = aborts.partition_point(|abort| *abort < self.offsets.start);
-        let ours = aborts.iter().skip(first);
-        let mut ours = ours.take_while(|abort| **abort < self.offsets.end);
-        let lists_all = ours.all(|abort| self.lists(*abort));
-        match self.entries.last() {
-            _ if !self.is_intact || !lists_all => self.offsets.start,
-            _ if self.is_flushed => self.offsets.end,
-            last => last.map_or(self.offsets.start, |entry| entry.last_offset.plus(1)),
+        let mut ours = aborts.iter().skip(first).take_while(|abort| **abort < self.offsets.end);
+        if !self.is_intact || !ours.all(|abort| self.lists(*abort)) {
+            return self.offsets.start;
         }
+        // An unflushed file may have lost entries after its last one.
+        let after_last_entry = self.entries.last().map_or(self.offsets.start, |entry| entry.last_offset.plus(1));
+        if self.is_flushed { self.offsets.end } else { after_last_entry }
     }
 }
 
 /// What the files and the operator say about the transactions.
 #[derive(Debug)]
 pub(crate) struct TransactionEvidence<'a> {
-    /// By base offset.
+    /// The `.txnindex` of each segment, by its base offset.
     pub(crate) indexes: &'a BTreeMap<Offset, TxnIndex>,
     /// The outcomes that the operator chose, by the transaction's first offset.
     pub(crate) decisions: &'a BTreeMap<Offset, TransactionOutcome>,
 }
 
 /// A transaction whose marker may be in a gap, and is not in a `.txnindex`.
-struct Missing<'a> {
+struct UnendedTransaction<'a> {
     crossing: &'a Crossing,
     first_offset: Offset,
     /// The offsets at which its marker can have been.
@@ -428,10 +439,8 @@ enum Fate {
     Continues,
     /// A `.txnindex` entry has its marker.
     Aborted,
-    Missing {
-        window: Range<Offset>,
-        is_committed: bool,
-    },
+    /// Its marker may have been at the offsets of `window`, and no `.txnindex` entry has it.
+    LacksMarker { window: Range<Offset>, is_committed: bool },
 }
 
 /// Returns a marker with the epochs that the producer had. A higher epoch is never guessed.
@@ -458,7 +467,7 @@ fn marker(
 struct Transaction {
     producer_id: ProducerId,
     /// The offset of the producer's previous marker.
-    after: Option<Offset>,
+    previous_marker: Option<Offset>,
     /// The base offset of its first surviving records.
     first: Option<Offset>,
 }
@@ -467,26 +476,25 @@ impl Transaction {
     /// Checks whether an entry hides all its records, and no earlier ones.
     fn is_listed_by(&self, entry: &AbortedTxn) -> bool {
         entry.producer_id == self.producer_id
-            && self.after < Some(entry.first_offset)
+            && self.previous_marker < Some(entry.first_offset)
             && self.first.is_none_or(|first| entry.first_offset <= first)
     }
 }
 
 /// Works out the entries that each `.txnindex` needs. It receives the batches of a log in order.
 #[derive(Debug, Default)]
-pub(crate) struct Aborts {
+pub(crate) struct AbortTracker {
     open: HashMap<ProducerId, Transaction>,
     /// By the offset of the ABORT marker.
     aborted: BTreeMap<Offset, Transaction>,
 }
 
-impl Aborts {
+impl AbortTracker {
     /// Adds the transactions that are open before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
         self.open.extend(entries.iter().map(|entry| {
-            let open =
-                Transaction { producer_id: entry.producer_id, after: None, first: entry.current_txn_first_offset };
-            (entry.producer_id, open)
+            let first = entry.current_txn_first_offset;
+            (entry.producer_id, Transaction { producer_id: entry.producer_id, previous_marker: None, first })
         }));
     }
 
@@ -495,7 +503,7 @@ impl Aborts {
         if !header.attributes.is_transactional() {
             return;
         }
-        let new = |after| Transaction { producer_id: header.producer_id, after, first: None };
+        let new = |previous_marker| Transaction { producer_id: header.producer_id, previous_marker, first: None };
         let open = self.open.entry(header.producer_id).or_insert(new(None));
         if !header.attributes.is_control() {
             let records = (header.records_count > 0).then_some(header.base_offset);
@@ -514,19 +522,19 @@ impl Aborts {
     }
 
     /// Adds the markers that are written again. Each splits the transaction that seemed to run across it.
-    pub(crate) fn restore(&mut self, markers: &BTreeMap<Offset, RestoredMarker>) {
+    pub(crate) fn add_restored_markers(&mut self, markers: &BTreeMap<Offset, RestoredMarker>) {
         for (&offset, marker) in markers {
             let mut later = self.aborted.range_mut(offset..).map(|(_, transaction)| transaction);
             let across = later.find(|transaction| transaction.producer_id == marker.producer_id);
-            let across = across.filter(|transaction| transaction.after < Some(offset));
+            let across = across.filter(|transaction| transaction.previous_marker < Some(offset));
             if let Some(across) = across {
-                across.after = Some(offset);
+                across.previous_marker = Some(offset);
                 across.first = across.first.filter(|first| *first > offset);
             }
             if marker.outcome == TransactionOutcome::Abort {
-                let restored =
-                    Transaction { producer_id: marker.producer_id, after: None, first: Some(marker.first_offset) };
-                self.aborted.insert(offset, restored);
+                let first = Some(marker.first_offset);
+                self.aborted
+                    .insert(offset, Transaction { producer_id: marker.producer_id, previous_marker: None, first });
             }
         }
     }
@@ -534,7 +542,7 @@ impl Aborts {
     /// Returns the entries for the segment with these `offsets`. `listed` are those of all files, by last offset.
     ///
     /// An entry that is right stays as it is, and so does one whose marker is in one of the `gaps`.
-    pub(crate) fn entries(
+    pub(crate) fn index_entries(
         &self,
         offsets: Range<Offset>,
         listed: &BTreeMap<Offset, AbortedTxn>,
@@ -542,27 +550,29 @@ impl Aborts {
     ) -> Vec<AbortedTxn> {
         let offsets = offsets.start..offsets.end.max(offsets.start);
         let mut entries: BTreeMap<_, _> = (listed.range(offsets.clone()))
-            .filter(|(at, _)| DroppedOffsets::find(gaps, **at).is_some())
+            .filter(|(at, _)| DroppedOffsets::index_containing(gaps, **at).is_some())
             .map(|(at, entry)| (*at, *entry))
             .collect();
         for (&last_offset, transaction) in self.aborted.range(offsets) {
-            // Without the marker before it, a transaction seems to start with the records of the previous one.
-            let is_unsure = |entry: &AbortedTxn| {
+            // If the previous marker was lost in a gap, `transaction` seems to start with the records before that gap.
+            // An existing entry that starts later is then right.
+            let starts_after_gap = |entry: &AbortedTxn| {
                 let from = transaction.first.unwrap_or(last_offset);
                 let gap = gaps.get(gaps.partition_point(|gap| gap.last < from));
                 entry.producer_id == transaction.producer_id && gap.is_some_and(|gap| gap.first < entry.first_offset)
             };
             let kept = listed.get(&last_offset).copied();
-            let kept = kept.filter(|entry| transaction.is_listed_by(entry) || is_unsure(entry));
-            let is_split = transaction.after.is_some_and(|after| DroppedOffsets::find(gaps, after).is_some());
-            let after_split = if is_split { transaction.after.map(|after| after.plus(1)) } else { None };
-            let first = transaction.first.or(after_split);
+            let kept = kept.filter(|entry| transaction.is_listed_by(entry) || starts_after_gap(entry));
+            let marker_in_gap =
+                transaction.previous_marker.filter(|at| DroppedOffsets::index_containing(gaps, *at).is_some());
+            let first = transaction.first.or(marker_in_gap.map(|at| at.plus(1)));
             let new = first.filter(|first| *first < last_offset).map(|first_offset| AbortedTxn {
                 version: txn_index::VERSION,
                 producer_id: transaction.producer_id,
                 first_offset,
                 last_offset,
-                // Kafka stops its search at an entry whose value is high enough, so a low one is always safe.
+                // Kafka stops searching for aborts at an entry whose last stable offset is past the fetched range. Zero
+                // only makes it search further.
                 last_stable_offset: Offset::ZERO,
             });
             entries.extend(kept.or(new).map(|entry| (last_offset, entry)));

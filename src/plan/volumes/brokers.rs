@@ -36,7 +36,6 @@ struct TopicSpace {
 /// All volumes of a broker together, because moves can even them out.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct BrokerSpace {
-    /// Whether it is this host's broker.
     pub(super) is_own: bool,
     capacity: u64,
     /// The bytes of all replicas, and those of the other files as far as they count.
@@ -45,26 +44,27 @@ pub(crate) struct BrokerSpace {
 }
 
 impl BrokerSpace {
-    pub(crate) fn of(dirs: &[ReportedDir]) -> Self {
+    pub(crate) fn from_reports(dirs: &[ReportedDir]) -> Self {
         let mut space = Self::default();
         // Each volume, with the bytes of the replicas on it.
         let mut volumes: Vec<(&ReportedDir, u64)> = Vec::new();
         for dir in dirs {
             for (topic, bytes) in &dir.replicas {
-                let known = space.topics.entry(topic.clone()).or_default();
-                known.bytes = known.bytes.saturating_add(*bytes);
-                known.partitions += 1;
+                let topic_space = space.topics.entry(topic.clone()).or_default();
+                topic_space.bytes = topic_space.bytes.saturating_add(*bytes);
+                topic_space.partitions += 1;
             }
             let bytes = dir.replicas.iter().map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
-            match volumes.iter_mut().find(|(other, held)| dir.may_share_volume(other, held.saturating_add(bytes))) {
-                Some((_, held)) => *held = held.saturating_add(bytes),
+            let mut earlier = volumes.iter_mut();
+            match earlier.find(|(other, other_bytes)| dir.may_share_volume(other, other_bytes.saturating_add(bytes))) {
+                Some((_, replica_bytes)) => *replica_bytes = replica_bytes.saturating_add(bytes),
                 None => volumes.push((dir, bytes)),
             }
         }
-        for (dir, held) in volumes {
-            let other_files = dir.used().saturating_sub(held).min(dir.total / OTHER_FILES_DIVISOR);
+        for (dir, replica_bytes) in volumes {
+            let other_files = dir.used().saturating_sub(replica_bytes).min(dir.total / OTHER_FILES_DIVISOR);
             space.capacity = space.capacity.saturating_add(dir.total);
-            space.used = space.used.saturating_add(held).saturating_add(other_files);
+            space.used = space.used.saturating_add(replica_bytes).saturating_add(other_files);
         }
         space
     }
@@ -84,7 +84,7 @@ impl BrokerSpace {
         let TopicSpace { bytes, partitions } = *self.topics.get(topic)?;
         let others = self.used.saturating_sub(bytes);
         // A partition exceeds its limit by up to one segment.
-        let fitting = (self.part(percent).saturating_sub(others) / partitions).saturating_sub(segment_bytes);
+        let fitting = (self.bytes_at(percent).saturating_sub(others) / partitions).saturating_sub(segment_bytes);
         Some(fitting.max(self.lowest_limit(topic)?))
     }
 
@@ -97,17 +97,18 @@ impl BrokerSpace {
     /// Returns the share of their retention with which `topics` fill this broker to `GOAL_PERCENT`. Each comes with its
     /// final size divided by its present one. Returns `None` if the broker has none of them.
     pub(super) fn kept_share<'a>(&self, topics: impl Iterator<Item = (&'a str, f64)>) -> Option<f64> {
-        let mut now = 0_u64;
-        let mut level = 0.0;
-        for (topic, growth) in topics {
+        let mut present_bytes = 0_u64;
+        let mut final_bytes = 0.0;
+        for (topic, growth_factor) in topics {
             let bytes = self.topics.get(topic).map_or(0, |space| space.bytes);
-            now = now.saturating_add(bytes);
-            level += float(bytes) * growth;
+            present_bytes = present_bytes.saturating_add(bytes);
+            final_bytes += float(bytes) * growth_factor;
         }
-        (now > 0).then(|| float(self.part(GOAL_PERCENT).saturating_sub(self.used.saturating_sub(now))) / level)
+        let room = self.bytes_at(GOAL_PERCENT).saturating_sub(self.used.saturating_sub(present_bytes));
+        (present_bytes > 0).then(|| float(room) / final_bytes)
     }
 
-    fn part(&self, percent: u64) -> u64 {
+    fn bytes_at(&self, percent: u64) -> u64 {
         self.capacity / 100 * percent
     }
 }
@@ -117,10 +118,11 @@ impl ReportedDir {
         self.total.saturating_sub(self.free)
     }
 
-    /// Kafka does not say which log dirs share a volume. Those that do have one size, and their `replicas` fit on it.
-    fn may_share_volume(&self, other: &Self, replicas: u64) -> bool {
+    /// Kafka does not say which log dirs share a volume. Those that do report the same space, and the `replica_bytes`
+    /// of both fit in its used part.
+    fn may_share_volume(&self, other: &Self, replica_bytes: u64) -> bool {
         let margin = self.total / SAME_VOLUME_DIVISOR;
-        self.total == other.total && self.free.abs_diff(other.free) <= margin && replicas <= self.used() + margin
+        self.total == other.total && self.free.abs_diff(other.free) <= margin && replica_bytes <= self.used() + margin
     }
 }
 
@@ -137,22 +139,22 @@ mod tests {
 
     #[test]
     fn log_dirs_on_one_volume_count_once_and_equal_disks_twice() {
-        let shared = BrokerSpace::of(&[dir(10, &[("a", 45)]), dir(10, &[("a", 45)])]);
+        let shared = BrokerSpace::from_reports(&[dir(10, &[("a", 45)]), dir(10, &[("a", 45)])]);
         assert_eq!((shared.capacity, shared.used), (100 * GIB, 90 * GIB));
-        let apart = BrokerSpace::of(&[dir(10, &[("a", 90)]), dir(10, &[("a", 90)])]);
+        let apart = BrokerSpace::from_reports(&[dir(10, &[("a", 90)]), dir(10, &[("a", 90)])]);
         assert_eq!((apart.capacity, apart.used), (200 * GIB, 180 * GIB));
     }
 
     #[test]
     fn a_size_limit_leaves_room_for_the_other_topics_and_a_segment() {
-        let space = BrokerSpace::of(&[dir(10, &[("clicks", 30), ("clicks", 30), ("orders", 30)])]);
+        let space = BrokerSpace::from_reports(&[dir(10, &[("clicks", 30), ("clicks", 30), ("orders", 30)])]);
         assert_eq!(space.size_limit("clicks", GIB, 80).map(|bytes| bytes.div_ceil(GIB)), Some(24));
         assert_eq!(space.size_limit("audit", GIB, 80), None);
     }
 
     #[test]
     fn no_topic_pays_for_a_large_file_on_another_broker() {
-        let space = BrokerSpace::of(&[dir(5, &[("clicks", 35)])]);
+        let space = BrokerSpace::from_reports(&[dir(5, &[("clicks", 35)])]);
         assert_eq!(space.size_limit("clicks", 0, 80).map(|bytes| bytes.div_ceil(GIB)), Some(70));
     }
 }

@@ -8,7 +8,7 @@ use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, Usage, UsageByKind, UsageKind};
 use crate::terms::{CommandLine, FileError, Timestamp};
 
-/// A file system that allocates this many bytes more than a segment has will take them back.
+/// Allocation beyond a segment's length counts as preallocation from this many bytes on. Less is only block rounding.
 pub(crate) const MIN_PREALLOCATED: u64 = 64 << 10;
 
 /// The bytes appended to a log recently, estimated from the times of its segments. Deletions are not included.
@@ -47,7 +47,7 @@ pub struct LogUsage {
 
 impl LogUsage {
     /// Returns the bytes that are allocated after the ends of its `.log` files, unless whole blocks explain them.
-    fn beyond_ends(&self) -> u64 {
+    fn allocated_after_ends(&self) -> u64 {
         let beyond = self.data.allocated.saturating_add(self.holes).saturating_sub(self.data.len);
         if beyond > self.segments.saturating_mul(MIN_PREALLOCATED) { beyond } else { 0 }
     }
@@ -144,26 +144,25 @@ impl SpaceFacts {
         self.total.saturating_sub(self.free_root)
     }
 
-    /// Returns the bytes that are reserved for root.
     pub(crate) fn reserved(&self) -> u64 {
         self.free_root.saturating_sub(self.free)
     }
 
-    /// Returns the free bytes below `full_at` percent.
+    /// Returns the bytes that can be written until the volume is `full_at` percent full.
     pub(crate) fn free_below(&self, full_at: u64) -> u64 {
-        let whole = self.used().saturating_add(self.free);
-        let kept = u128::from(whole) * u128::from(100 - full_at.min(100)) / 100;
-        self.free.saturating_sub(u64::try_from(kept).unwrap_or(u64::MAX))
+        let usable = self.used().saturating_add(self.free);
+        let above_full = u128::from(usable) * u128::from(100 - full_at.min(100)) / 100;
+        self.free.saturating_sub(u64::try_from(above_full).unwrap_or(u64::MAX))
     }
 
     /// Returns the used percentage of the space that is available to the broker, rounded up as in `df`.
     pub(crate) fn used_percent(&self) -> u64 {
-        let whole = self.used().saturating_add(self.free);
-        if whole == 0 {
+        let usable = self.used().saturating_add(self.free);
+        if usable == 0 {
             return 0;
         }
         let share = u128::from(self.used()) * 100;
-        u64::try_from(share.div_ceil(u128::from(whole))).unwrap_or(100)
+        u64::try_from(share.div_ceil(u128::from(usable))).unwrap_or(100)
     }
 }
 
@@ -211,7 +210,7 @@ pub struct OpenDeletedFiles {
 
 impl OpenDeletedFiles {
     /// The advice for files that may have the last copy of their records.
-    pub(crate) fn save_first() -> String {
+    pub(crate) fn save_first_advice() -> String {
         format!(
             "A restart frees the space and destroys the records. Save them first: {}",
             CommandLine::quarantine_save()
@@ -255,11 +254,11 @@ impl VolumeFacts {
         self.problems.iter().any(|problem| matches!(problem, DirProblem::Missing { .. }))
     }
 
-    /// Returns the bytes that the file system has reserved for future writes to the segments of a partition, as XFS does.
+    /// Returns the bytes that the file system has reserved for future writes to a partition's segments, as XFS does.
     pub(crate) fn preallocated_in(&self, log: &LogUsage) -> u64 {
         // The allocated size on ZFS includes parity and padding, which never come back.
         let is_zfs = self.fs_type.as_deref() == Some("zfs");
-        if is_zfs || log.elsewhere || log.kind.is_leftover() { 0 } else { log.beyond_ends() }
+        if is_zfs || log.elsewhere || log.kind.is_leftover() { 0 } else { log.allocated_after_ends() }
     }
 
     /// Returns the preallocated bytes of the partitions whose kind `is_counted`.

@@ -1,13 +1,14 @@
-//! Finds the topic settings with which a volume fits.
+//! Finds the topic settings with which a volume *fits*, which means that its usage levels off with space to spare. A
+//! *source* is one thing on the volume, such as a topic. A *peak* is the highest projected usage, after the best
+//! *moves* of replicas to other volumes, and a *goal* is the peak to reach. A topic's limit applies to all its brokers,
+//! so their *reports* count too: the capacity and the replica sizes that the cluster lists for each.
 //!
-//! A volume *fits* if its projected usage levels off with space to spare. A `Fit` shortens the retention of the large
-//! topics by the same share until it does, such as from 7 days to 6 and from 14 to 12. A `SizeLimit` is the
-//! `retention.bytes` for a topic that *floods* the volume, which means that it alone fills it. A *rescue* need only
-//! hold for hours, and a *lasting* limit for good. `relief` gives a volume's peak usage under a candidate limit, after
-//! the best moves to other volumes.
+//! Each search tries candidate settings on the volume's projected usage:
 //!
-//! A [`CleanerChange`] has the settings with which a compacted topic and the log cleaner's copies fit. Each candidate
-//! is judged by the volume's projection, so a topic that has the settings is no longer expected to fill the volume.
+//! - [`VolumeLayout::fit_time_limits`] shortens the retention of all large topics by one share, as from 7 days to 6.
+//! - [`VolumeLayout::size_limit`] finds the `retention.bytes` for a *flood*, which is a topic that alone fills the
+//!   volume. The limit of a *rescue* need only hold for hours, and a *lasting* one for good.
+//! - [`Pressure::cleaner_change`] finds the settings with which a compacted topic and the log cleaner's copies fit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -26,36 +27,37 @@ use crate::plan::retention::WhatIf;
 use crate::plan::retention::host::{fitting_segment_bytes, smaller_segment_bytes};
 use crate::terms::{Order, Timestamp};
 
-/// The volume should level off at this usage, in percent, or else at the second.
+/// The volume should level off at this usage, in percent, or at `FALLBACK_PERCENT` if that is out of reach.
 pub(crate) const GOAL_PERCENT: u64 = 80;
 const FALLBACK_PERCENT: u64 = 87;
 /// A topic is large if it has one part in this many of the largest one.
 const LARGE_DIVISOR: u64 = 20;
 /// The topics keep at least this share of their bytes. Otherwise they are not what fills the volume.
-const MIN_KEPT: f64 = 0.25;
+const MIN_KEPT_SHARE: f64 = 0.25;
 /// krescue shortens the large topics by itself only if they hold one part in this many of the used space.
 const CAUSE_DIVISOR: u64 = 3;
 /// Their segments are made smaller if one of each partition takes one part in this many of the volume.
 const SEGMENTS_DIVISOR: u64 = 4;
+/// The search for the share of retention to keep starts here.
 const MIN_SHARE: f64 = 0.000_1;
 /// If the share for all brokers is too long for this one, it is multiplied by this until it fits.
 const SHARE_STEP: f64 = 0.93;
-/// A new time limit is at least ten of one of these units, in seconds.
-const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
+/// A new time limit is rounded down to the largest of these units of which it has at least ten.
+const TIME_UNITS_S: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
 
 /// A limit computed from all brokers' reports is used only if it is at most this many times this broker's own.
 const MAX_SHARED_FACTOR: u32 = 2;
 /// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
 const MIN_CUT_DIVISOR: u64 = 8;
-/// A rescue leaves room for more than a flood writes between two retention checks. It aims for the first of these
-/// percentages, and accepts the second.
+/// A rescue leaves free an extra percentage of what the topics write until the next retention check. It aims for the
+/// first percentage, and accepts the second.
 const RATE_MARGIN_PERCENTS: [u64; 2] = [75, 25];
 const KIB: u64 = 1024;
 
 /// A compacted topic's settings are judged for this many seconds.
-const CLEANER_HORIZON: f64 = 12.0 * HOUR;
+const CLEANER_HORIZON_S: f64 = 12.0 * HOUR;
 /// After this many seconds, the cleaner has caught up.
-const CLEANER_SETTLED: f64 = 600.0;
+const CLEANER_WARM_UP_S: f64 = 600.0;
 /// An idle cleaner looks for work this often by default, in ms.
 pub(crate) const CLEANER_BACKOFF_MS: u64 = 15_000;
 /// The mildest settings are taken that keep the volume at this share of its size.
@@ -85,53 +87,56 @@ pub(crate) enum ProtectionReason {
 pub(crate) struct FitTopic {
     pub(crate) name: String,
     /// The seconds that it keeps now. Without a limit, that is the age of its oldest record.
-    pub(crate) before: u64,
-    /// The new limit in seconds, if it gets one.
-    pub(crate) after: Option<u64>,
+    pub(crate) current_s: u64,
+    pub(crate) new_limit_s: Option<u64>,
     pub(crate) is_chosen: bool,
     pub(crate) protection: Option<ProtectionReason>,
     pub(crate) segment_bytes: u64,
     pub(crate) min_segment_bytes: u64,
     partitions: u64,
     bytes: u64,
-    /// The age of its oldest record in seconds.
-    age: u64,
+    oldest_record_age_s: u64,
     /// The size at which it levels off.
-    level: u64,
+    final_bytes: u64,
 }
 
 impl FitTopic {
+    /// Returns `None` if a time limit cannot shorten `source`.
     fn of(source: &UsageSource, choices: &TopicChoices) -> Option<Self> {
+        let limits = source.limits;
         // The limit of a tiered topic would delete its remote segments too.
-        let limits = Some(source.limits).filter(|limits| limits.deletes && !limits.is_tiered)?;
+        if !limits.deletes || limits.is_tiered {
+            return None;
+        }
         let UsageCause::Topic(name) = &source.cause else { return None };
-        let protection = match limits.ms {
-            _ if name.starts_with("__") => Some(ProtectionReason::Internal),
-            _ if limits.is_compacted => Some(ProtectionReason::Compacted),
-            None => Some(ProtectionReason::KeptForEver),
-            Some(_) => None,
+        let protection = if name.starts_with("__") {
+            Some(ProtectionReason::Internal)
+        } else if limits.is_compacted {
+            Some(ProtectionReason::Compacted)
+        } else {
+            limits.ms.is_none().then_some(ProtectionReason::KeptForEver)
         };
         let by_size = limits.bytes.and_then(|bytes| source.seconds_in(bytes)).map(whole);
-        let before = limits.ms.map(|ms| ms / 1000).into_iter().chain(by_size).min().unwrap_or(whole(source.age()));
-        (before > 1).then(|| Self {
+        let kept_s = limits.ms.map(|ms| ms / 1000).into_iter().chain(by_size).min().unwrap_or(whole(source.age()));
+        (kept_s > 1).then(|| Self {
             name: name.clone(),
-            before,
-            after: None,
+            current_s: kept_s,
+            new_limit_s: None,
             is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
             protection,
             segment_bytes: limits.segment_bytes,
             min_segment_bytes: limits.min_segment_bytes,
             partitions: source.partitions(),
             bytes: whole(source.bytes()),
-            age: whole(source.age()),
-            level: whole(source.bytes().max(source.lasting.sustained() * float(before))),
+            oldest_record_age_s: whole(source.age()),
+            final_bytes: whole(source.bytes().max(source.lasting_rate.sustained() * float(kept_s))),
         })
     }
 }
 
-/// The limits with which a volume fits.
+/// The time limits with which a volume fits.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Fit {
+pub(crate) struct TimeLimitFit {
     /// The largest comes first. None gets a limit if the chosen ones cannot make the volume fit.
     pub(crate) topics: Vec<FitTopic>,
     /// A lower `segment.bytes` for them, if retention could not act on their segments in time.
@@ -144,10 +149,10 @@ pub(crate) struct Fit {
     pub(crate) is_proportionate: bool,
 }
 
-impl Fit {
+impl TimeLimitFit {
     /// Returns each topic that is shortened, with its new limit in seconds.
     pub(crate) fn shortened(&self) -> impl Iterator<Item = (&FitTopic, u64)> + Clone {
-        self.topics.iter().filter_map(|topic| Some((topic, topic.after?)))
+        self.topics.iter().filter_map(|topic| Some((topic, topic.new_limit_s?)))
     }
 
     pub(crate) fn change(&self) -> VolumeChange {
@@ -163,18 +168,19 @@ impl Fit {
     pub(crate) fn merge(&mut self, later: Self) {
         for topic in later.topics {
             match self.topics.iter_mut().find(|own| own.name == topic.name) {
-                Some(own) => own.after = topic.after.or(own.after),
+                Some(own) => own.new_limit_s = topic.new_limit_s.or(own.new_limit_s),
                 None => self.topics.push(topic),
             }
         }
         self.segment_bytes = self.segment_bytes.into_iter().chain(later.segment_bytes).min();
     }
 
+    /// Gives each chosen topic `share` of its present retention, rounded down to a readable number.
     fn shorten_to(&mut self, share: f64) {
         for topic in self.topics.iter_mut().filter(|topic| topic.is_chosen) {
-            let seconds = whole((float(topic.before) * share).floor());
-            let unit = UNITS.into_iter().find(|unit| seconds / unit >= 10).unwrap_or(1);
-            topic.after = Some((seconds / unit * unit).max(1));
+            let seconds = whole((float(topic.current_s) * share).floor());
+            let unit = TIME_UNITS_S.into_iter().find(|unit| seconds / unit >= 10).unwrap_or(1);
+            topic.new_limit_s = Some((seconds / unit * unit).max(1));
         }
     }
 }
@@ -184,17 +190,17 @@ impl Fit {
 pub(crate) struct OrdinaryGrowth {
     pub(crate) at: Timestamp,
     /// The seconds of records that each has.
-    pub(crate) kept: BTreeMap<String, u64>,
+    pub(crate) history_s: BTreeMap<String, u64>,
     /// The limits that end the growth, unless the topics have them already.
-    pub(crate) fit: Option<Fit>,
+    pub(crate) fit: Option<TimeLimitFit>,
 }
 
 impl OrdinaryGrowth {
     /// Returns the thousandths of its history that `topic` loses if its records until `time` are deleted. Returns
-    /// `None` if the topic is not one of these, or would keep less than `MIN_KEPT`.
-    pub(crate) fn cut(&self, topic: &str, time: Timestamp) -> Option<u64> {
-        let left = age(time, self.at) / float(*self.kept.get(topic)?).max(1.0);
-        (left >= MIN_KEPT).then(|| whole((1.0 - left) * 1000.0))
+    /// `None` if the topic is not one of these, or would keep less than `MIN_KEPT_SHARE`.
+    pub(crate) fn lost_permille(&self, topic: &str, time: Timestamp) -> Option<u64> {
+        let kept_share = age(time, self.at) / float(*self.history_s.get(topic)?).max(1.0);
+        (kept_share >= MIN_KEPT_SHARE).then(|| whole((1.0 - kept_share) * 1000.0))
     }
 }
 
@@ -286,7 +292,7 @@ impl Pressure {
     /// Returns the large topics that a cleanup shortens together, if the volume is nearly full or filling, and no topic
     /// floods it or has just doubled.
     pub(crate) fn ordinary_growth(&self) -> Option<OrdinaryGrowth> {
-        if !self.is_tight() || self.bytes_per_s() == 0 || self.flood().is_some() || !self.growers().is_empty() {
+        if !self.is_tight() || self.bytes_per_s() == 0 || self.flood().is_some() || !self.doubled_topics().is_empty() {
             return None;
         }
         let mut topics = self.projection.large_topics(&TopicChoices::new());
@@ -294,8 +300,11 @@ impl Pressure {
         let are_the_cause = topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR;
         are_the_cause.then(|| OrdinaryGrowth {
             at: self.at,
-            kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
-            fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
+            history_s: topics
+                .into_iter()
+                .map(|topic| (topic.name, topic.current_s.min(topic.oldest_record_age_s)))
+                .collect(),
+            fit: self.projection.fit_time_limits(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
         })
     }
 
@@ -304,31 +313,33 @@ impl Pressure {
     /// helps.
     pub(crate) fn cleaner_change(&self, topic: &str) -> Option<CleanerChange> {
         let source = self.projection.sources_of(topic).find(|source| source.has_cleaner_runs())?;
-        let before_quota = source.before_quota.filter(|rate| rate.is_finite());
+        let before_quota = source.rate_before_quota.filter(|rate| rate.is_finite());
         let bytes_per_s = source.rate.sustained().max(before_quota.unwrap_or(0.0));
         let present = self.cleaner_effect(source, bytes_per_s, source.limits);
-        if bytes_per_s <= 0.0 || present.full_in.is_none() && present.level * 100.0 < float(NEARLY_FULL) {
+        let fits_already = present.full_in.is_none() && present.level * 100.0 < float(NEARLY_FULL);
+        if bytes_per_s <= 0.0 || fits_already {
             return None;
         }
-        let judge = |change: CleanerChange| {
+        let with_effect = |change: CleanerChange| {
             (change, self.cleaner_effect(source, bytes_per_s, change.applied_to(source.limits)))
         };
-        let judged: Vec<_> = self.cleaner_candidates(source).into_iter().map(judge).collect();
+        let candidates: Vec<_> = self.cleaner_candidates(source).into_iter().map(with_effect).collect();
 
-        let fitting = judged.iter().filter(|(_, effect)| effect.full_in.is_none());
-        let Some(lowest) = fitting.clone().map(|(_, effect)| effect.level).min_by(f64::total_cmp) else {
+        let fitting = candidates.iter().filter(|(_, effect)| effect.full_in.is_none());
+        let Some(lowest_level) = fitting.clone().map(|(_, effect)| effect.level).min_by(f64::total_cmp) else {
+            // Nothing fits. Ending the delete delay, with or without smaller segments, may still buy time.
             if source.limits.cleaner.delete_delay_ms == 0 {
                 return None;
             }
-            let wanted = present.full_in? * MIN_POSTPONEMENT;
-            let postpones = |effect: &CleanerEffect| effect.full_in.is_some_and(|seconds| seconds > wanted);
-            let postponing = judged.iter().find(|(change, effect)| change.lag_ms.is_none() && postpones(effect));
+            let min_seconds = present.full_in? * MIN_POSTPONEMENT;
+            let postpones = |effect: &CleanerEffect| effect.full_in.is_some_and(|seconds| seconds > min_seconds);
+            let postponing = candidates.iter().find(|(change, effect)| change.lag_ms.is_none() && postpones(effect));
             return postponing.map(|(change, _)| *change);
         };
         // Leave room for the writes while the cleaner sleeps, which the projection does not model.
         let backlog = bytes_per_s * float(CLEANER_BACKOFF_MS) / 1000.0 / float(self.projection.capacity);
-        let enough = (CLEANER_GOAL - backlog).max(lowest + MIN_SAVING / 2.0);
-        let (change, effect) = fitting.into_iter().find(|(_, effect)| effect.level <= enough)?;
+        let goal = (CLEANER_GOAL - backlog).max(lowest_level + MIN_SAVING / 2.0);
+        let (change, effect) = fitting.into_iter().find(|(_, effect)| effect.level <= goal)?;
         (present.full_in.is_some() || effect.level <= present.level - MIN_SAVING).then_some(*change)
     }
 
@@ -345,97 +356,108 @@ impl Pressure {
         once(None).chain(lags.map(Some)).flat_map(with_lag).collect()
     }
 
+    /// Simulates the volume while only `source` grows, at `bytes_per_s` and under `limits`.
     fn cleaner_effect(&self, source: &UsageSource, bytes_per_s: f64, limits: SizeLimits) -> CleanerEffect {
         let times = successors(Some(next_time(0.0)), |time| Some(next_time(*time)));
-        let times: Vec<f64> = times.take_while(|time| *time <= CLEANER_HORIZON).collect();
-        let Projection { used, returning, capacity, .. } = *self.projection;
-        let mut used = vec![float(used.saturating_sub(returning)); times.len()];
-        for future in source.futures(&times, &Rate::known(bytes_per_s), limits) {
+        let times: Vec<f64> = times.take_while(|time| *time <= CLEANER_HORIZON_S).collect();
+        let Projection { used, self_freeing, capacity, .. } = *self.projection;
+        let mut used = vec![float(used.saturating_sub(self_freeing)); times.len()];
+        for future in source.size_forecasts(&times, &Rate::fixed(bytes_per_s), limits) {
             for (used, bytes) in used.iter_mut().zip(&future.bytes) {
                 *used += bytes - future.now;
             }
         }
         let shares = || times.iter().zip(&used).map(|(time, used)| (*time, used / float(capacity)));
-        // Before a start, a cleanup makes the room for the cleaner's first runs.
-        let from = if self.is_served { 0.0 } else { CLEANER_SETTLED };
-        CleanerEffect {
-            full_in: shares().find(|(time, share)| *time >= from && *share >= 1.0).map(|(time, _)| time),
-            level: shares().filter(|(time, _)| *time >= CLEANER_SETTLED).map(|(_, share)| share).fold(0.0, f64::max),
-        }
+        // If Kafka is not writing to the volume yet, a cleanup before the start makes room for the first runs.
+        let from = if self.is_served { 0.0 } else { CLEANER_WARM_UP_S };
+        let full_in = shares().find(|(time, share)| *time >= from && *share >= 1.0).map(|(time, _)| time);
+        let caught_up = shares().filter(|(time, _)| *time >= CLEANER_WARM_UP_S);
+        CleanerEffect { full_in, level: caught_up.map(|(_, share)| share).fold(0.0, f64::max) }
     }
 }
 
 impl VolumeLayout {
-    /// Finds by bisection the longest share of their retention with which the large topics let `volume` reach the goal,
-    /// counting the moves that become possible. Returns `None` if the volume fits already, or no limit helps.
-    pub(crate) fn fit(&self, volume: usize, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
+    /// Finds the longest share of their retention with which the large topics let `volume` reach the goal, counting the
+    /// moves that become possible. `to_free` is an amount that the operator has asked for. Returns `None` if the volume
+    /// fits already, or no limit helps.
+    pub(crate) fn fit_time_limits(
+        &self,
+        volume: usize,
+        choices: &TopicChoices,
+        to_free: Option<u64>,
+    ) -> Option<TimeLimitFit> {
         let projection = self.volumes.get(volume)?;
-        let part = |percent: u64| self.part(volume, percent);
-        let peak = |fit: &Fit| self.relief(volume, &fit.change()).peak;
+        let at_percent = |percent: u64| self.bytes_at_percent(volume, percent);
+        let peak = |fit: &TimeLimitFit| self.best_moves(volume, &fit.change()).peak;
         let mut topics = projection.large_topics(choices);
         // A flood has a size limit of its own.
         topics.retain(|topic| !self.floods.contains(&topic.name));
         topics.first()?;
         let segment_bytes = projection.smaller_segments(&topics);
-        let mut fit = Fit { segment_bytes, topics, percent: 0, needed_size: 0, is_proportionate: false };
-        let unchanged = peak(&fit);
-        if unchanged <= part(GOAL_PERCENT) {
+        let mut fit = TimeLimitFit { segment_bytes, topics, percent: 0, needed_size: 0, is_proportionate: false };
+        let present_peak = peak(&fit);
+        if present_peak <= at_percent(GOAL_PERCENT) {
             return None;
         }
-        fit.needed_size = size_for(unchanged);
+        fit.needed_size = volume_size_for(present_peak);
 
-        let mut tried = fit.clone();
-        tried.shorten_to(MIN_SHARE);
-        let bytes: u64 = tried.shortened().map(|(topic, _)| topic.bytes).sum();
-        // `least` is the lowest usage that shortening can reach. The goal is the first candidate that is not below it.
-        let mut least = peak(&tried).max(projection.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
+        // Take the first goal that is not below `lowest_goal`, which is the best that shortening can reach.
+        let mut trial = fit.clone();
+        trial.shorten_to(MIN_SHARE);
+        let chosen_bytes: u64 = trial.shortened().map(|(topic, _)| topic.bytes).sum();
+        let max_deleted = whole(float(chosen_bytes) * (1.0 - MIN_KEPT_SHARE));
+        let mut lowest_goal = peak(&trial).max(projection.used.saturating_sub(max_deleted));
         if fit.segment_bytes.is_some() {
-            // On a nearly full volume, the first goal would leave the rolled segments no time to expire.
-            least = least.max(projection.used.saturating_sub(part(OVERSHOOT_PERCENT - 2)).min(part(FALLBACK_PERCENT)));
+            // The old, large segments take time to expire, and until then the usage may exceed the goal only by
+            // `OVERSHOOT_PERCENT`. If the usage is over that, less a margin of 2, the fallback goal is used.
+            let within_overshoot = projection.used.saturating_sub(at_percent(OVERSHOOT_PERCENT - 2));
+            lowest_goal = lowest_goal.max(within_overshoot.min(at_percent(FALLBACK_PERCENT)));
         }
-        let for_amount = asked.map(|bytes| projection.used.saturating_sub(bytes).min(part(GOAL_PERCENT)));
-        let mut goals = for_amount.into_iter().chain([GOAL_PERCENT, FALLBACK_PERCENT].map(part));
-        let Some(goal) = goals.find(|goal| (least..unchanged).contains(goal)) else {
+        let asked_goal = to_free.map(|bytes| projection.used.saturating_sub(bytes).min(at_percent(GOAL_PERCENT)));
+        let mut goals = asked_goal.into_iter().chain([GOAL_PERCENT, FALLBACK_PERCENT].map(at_percent));
+        let Some(goal) = goals.find(|goal| (lowest_goal..present_peak).contains(goal)) else {
             // The operator can still choose other topics, unless all of them together are too small.
-            let all: u64 = fit.topics.iter().map(|topic| topic.level).sum();
+            let all: u64 = fit.topics.iter().map(|topic| topic.final_bytes).sum();
             let has_others = fit.topics.iter().any(|topic| !topic.is_chosen);
-            return (has_others && unchanged.saturating_sub(all) < part(FALLBACK_PERCENT)).then_some(fit);
+            return (has_others && present_peak.saturating_sub(all) < at_percent(FALLBACK_PERCENT)).then_some(fit);
         };
-        let mut enough = MIN_SHARE;
+
+        // Bisect for the longest share that meets the goal, to within 1%.
+        let mut fitting_share = MIN_SHARE;
         let mut too_long = 1.0;
-        while too_long > enough * 1.01 {
-            let share = (enough * too_long).sqrt();
-            tried.shorten_to(share);
-            if peak(&tried) <= goal {
-                enough = share;
+        while too_long > fitting_share * 1.01 {
+            let share = (fitting_share * too_long).sqrt();
+            trial.shorten_to(share);
+            if peak(&trial) <= goal {
+                fitting_share = share;
             } else {
                 too_long = share;
             }
         }
-        if asked.is_none()
-            && let Some(shared) = self.share_of_all_brokers(&fit)
-            && shared <= enough * f64::from(MAX_SHARED_FACTOR)
+        if to_free.is_none()
+            && let Some(cluster_share) = self.share_of_all_brokers(&fit)
+            && cluster_share <= fitting_share * f64::from(MAX_SHARED_FACTOR)
         {
             // Each host tries the same shares, so different estimates of the rates rarely give different limits.
-            let mut shares = successors(Some(shared), |share| Some(share * SHARE_STEP));
+            let mut shares = successors(Some(cluster_share), |share| Some(share * SHARE_STEP));
             let fits = |share: &f64| {
-                tried.shorten_to(*share);
-                *share <= enough || *share < 1.0 && peak(&tried) <= goal.max(move_limit(projection.capacity))
+                trial.shorten_to(*share);
+                *share <= fitting_share || *share < 1.0 && peak(&trial) <= goal.max(move_limit(projection.capacity))
             };
-            enough = shares.find(fits)?;
+            fitting_share = shares.find(fits)?;
         }
-        fit.shorten_to(enough);
-        fit.is_proportionate = !choices.is_empty() || bytes >= projection.used / CAUSE_DIVISOR;
-        fit.percent = self.relief(volume, &fit.change()).level.div_ceil(part(1).max(1));
+        fit.shorten_to(fitting_share);
+        fit.is_proportionate = !choices.is_empty() || chosen_bytes >= projection.used / CAUSE_DIVISOR;
+        fit.percent = self.best_moves(volume, &fit.change()).level.div_ceil(at_percent(1).max(1));
         Some(fit)
     }
 
     /// Returns the share of their retention that the chosen topics can keep on the fullest broker which they fill.
-    fn share_of_all_brokers(&self, fit: &Fit) -> Option<f64> {
+    fn share_of_all_brokers(&self, fit: &TimeLimitFit) -> Option<f64> {
         let chosen = fit.topics.iter().filter(|topic| topic.is_chosen && topic.bytes > 0);
-        let growth = chosen.map(|topic| (topic.name.as_str(), float(topic.level) / float(topic.bytes)));
+        let growth = chosen.map(|topic| (topic.name.as_str(), float(topic.final_bytes) / float(topic.bytes)));
         let shares = self.brokers.iter().filter_map(|broker| broker.kept_share(growth.clone()));
-        shares.filter(|share| *share >= MIN_KEPT).reduce(f64::min)
+        shares.filter(|share| *share >= MIN_KEPT_SHARE).reduce(f64::min)
     }
 
     /// Returns the highest limit for `topic` with which `volume` reaches the goal after the best moves. The other
@@ -452,67 +474,66 @@ impl VolumeLayout {
             return None;
         }
         let partitions: u64 = sources.iter().map(|source| source.partitions()).sum();
-        let of_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, &current));
-        let own =
+        let for_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, &current));
+        let for_volume =
             fitting_segment_bytes(projection.capacity, partitions, current.segment_bytes, current.min_segment_bytes);
-        let segment_bytes = of_brokers.chain(own).min();
-        let segment = segment_bytes.unwrap_or(current.segment_bytes);
+        let segment_bytes = for_brokers.chain(for_volume).min();
+        let segment_size = segment_bytes.unwrap_or(current.segment_bytes);
         let is_rescue = self.horizon != Horizon::Lasting;
-        let free = projection.capacity.saturating_sub(projection.used).saturating_add(projection.returning);
+
+        // Find the bounds of the limit. The topic keeps at least a fixed part of its bytes plus the free space.
+        let free = projection.capacity.saturating_sub(projection.used).saturating_add(projection.self_freeing);
         let lowest_for = |usable: u64| (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
-        let mut enough = lowest_for(free.saturating_add(whole(sources.iter().map(|source| source.bytes()).sum())));
-        // Kafka deletes a large segment only once the newer ones have reached the limit, and those need free space.
-        let smaller = SizeLimits { segment_bytes: segment, ..current };
-        let mut highest = u64::MAX;
-        if is_rescue && sources.iter().any(|source| source.has_oversized_segment(smaller)) {
+        let mut min_bytes = lowest_for(free.saturating_add(whole(sources.iter().map(|source| source.bytes()).sum())));
+        let mut max_bytes = u64::MAX;
+        let with_new_segments = SizeLimits { segment_bytes: segment_size, ..current };
+        if is_rescue && sources.iter().any(|source| source.has_oversized_segment(with_new_segments)) {
+            // Kafka deletes a large segment only once the newer ones have reached the limit. So the limit must not
+            // exceed what a partition has in `newer` segments plus the `room` that it has left to grow.
             let newer = whole(sources.iter().map(|source| source.most_after_oldest()).fold(0.0, f64::max));
             let room = free.saturating_sub(self.written_until_check(volume)) / partitions.max(1);
-            highest = self.rounded(newer.saturating_add(room).max(lowest_for(free)));
-            enough = enough.min(highest);
+            max_bytes = self.round_limit(newer.saturating_add(room).max(lowest_for(free)));
+            min_bytes = min_bytes.min(max_bytes);
         }
 
+        // Find the highest limit that is enough for this broker.
         let (goal, tolerated) = self.limit_goals(volume);
         let mut lowest = SizeLimit {
             topic: topic.to_owned(),
-            bytes: enough,
+            bytes: min_bytes,
             kept_s: None,
             segment_bytes,
             skips_delete_delay: false,
             is_lasting: true,
         };
         lowest.skips_delete_delay =
-            is_rescue && current.cleaner.delete_delay_ms > 0 && self.relief(volume, &lowest.change()).peak > goal;
+            is_rescue && current.cleaner.delete_delay_ms > 0 && self.best_moves(volume, &lowest.change()).peak > goal;
         let limit = |bytes| SizeLimit { bytes, ..lowest.clone() };
-        let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
-        // Bisect for the highest limit whose peak meets the goal. `enough` starts at the lowest limit to propose.
-        let mut too_high = self.volumes.iter().map(|volume| volume.capacity).max()?;
-        while too_high > enough + enough / 64 {
-            let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
-            if peak(middle) <= goal {
-                enough = middle;
-            } else {
-                too_high = middle;
-            }
-        }
+        let peak = |bytes| self.best_moves(volume, &limit(bytes).change()).peak;
+        let is_tolerated = |bytes: u64| peak(bytes) <= tolerated;
+        let largest_volume = self.volumes.iter().map(|volume| volume.capacity).max()?;
+        let mut bytes = self.round_limit(bisect_limit(min_bytes, largest_volume, |bytes| peak(bytes) <= goal)?);
         // A little less margin is better than deleting records now.
-        let largest = whole(self.sources().filter(is_of_topic).map(UsageSource::largest).fold(0.0, f64::max));
-        let mut bytes = self.rounded(enough);
-        if bytes < largest && peak(largest) <= tolerated {
-            bytes = largest.next_multiple_of(unit_of(largest));
+        let largest_replica =
+            whole(self.sources().filter(is_of_topic).map(UsageSource::largest_replica_bytes).fold(0.0, f64::max));
+        if bytes < largest_replica && is_tolerated(largest_replica) {
+            bytes = largest_replica.next_multiple_of(rounding_unit(largest_replica));
         }
-        let fits = |tried| peak(tried) <= tolerated;
+
         // The limit applies to all brokers of the topic, so prefer one that is computed from their reports.
-        let shared = match self.horizon {
-            Horizon::Lasting => self.shared_size_limit(topic, segment, bytes, fits),
-            Horizon::Rescue(_) => {
-                let written = self.written_until_check(volume) / partitions.max(1);
-                let unchecked = written + written / 100 * RATE_MARGIN_PERCENTS[0];
-                self.fullest_broker_limit(topic, segment + unchecked).filter(|shared| *shared <= bytes || fits(*shared))
-            }
+        let shared = if is_rescue {
+            let written = self.written_until_check(volume) / partitions.max(1);
+            // A partition exceeds its limit by up to a segment, plus the writes until the next retention check.
+            let excess = segment_size + written + written / 100 * RATE_MARGIN_PERCENTS[0];
+            self.fullest_broker_limit(topic, excess).filter(|shared| *shared <= bytes || is_tolerated(*shared))
+        } else {
+            self.shared_size_limit(topic, segment_size, bytes, is_tolerated)
         };
-        bytes = shared.unwrap_or(bytes).min(highest);
+        bytes = shared.unwrap_or(bytes).min(max_bytes);
+
+        // An existing limit is never raised, and is replaced only if that makes a difference.
         if let Some(old) = current.bytes {
-            let makes_it_fit = bytes < old && peak(bytes) <= tolerated;
+            let makes_it_fit = bytes < old && is_tolerated(bytes);
             let changes_more = segment_bytes.is_some() || lowest.skips_delete_delay;
             if old <= bytes + bytes / MIN_CUT_DIVISOR && !changes_more && !makes_it_fit {
                 return None;
@@ -523,24 +544,30 @@ impl VolumeLayout {
     }
 
     /// Rounds a limit down: by at most a tenth if it is lasting, and by at most a hundredth for a rescue.
-    fn rounded(&self, bytes: u64) -> u64 {
+    fn round_limit(&self, bytes: u64) -> u64 {
         match self.horizon {
             Horizon::Lasting => rounded_bytes(bytes),
-            Horizon::Rescue(_) => (bytes - bytes % unit_of(bytes / 10)).max(KIB),
+            Horizon::Rescue(_) => (bytes - bytes % rounding_unit(bytes / 10)).max(KIB),
         }
     }
 
-    /// Returns the peak that a limit aims for, and the highest one that it accepts.
+    /// Returns the peak that a limit aims for, and the highest one that it accepts. A lasting limit accepts the usage
+    /// up to which moves may fill a volume.
     fn limit_goals(&self, volume: usize) -> (u64, u64) {
-        let goal = self.part(volume, self.horizon.goal_percent());
+        let goal = self.bytes_at_percent(volume, self.horizon.goal_percent());
         match self.horizon {
-            Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
+            Horizon::Lasting => (goal, move_limit(self.bytes_at_percent(volume, 100))),
             Horizon::Rescue(_) => {
-                // A rescue may fill one more percent of the volume if the settings of all topics are known.
-                let is_unknown = |source: &UsageSource| {
+                // A rescue may fill one more percent if the settings, and so the growth, of all topics are known. A
+                // topic that seems to neither delete nor compact counts as unknown.
+                let has_unknown_settings = |source: &UsageSource| {
                     source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted
                 };
-                let goal = if self.sources().any(is_unknown) { goal } else { goal + self.part(volume, 1) };
+                let goal = if self.sources().any(has_unknown_settings) {
+                    goal
+                } else {
+                    goal + self.bytes_at_percent(volume, 1)
+                };
                 let written = self.written_until_check(volume);
                 RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
             }
@@ -551,92 +578,109 @@ impl VolumeLayout {
     fn fullest_broker_limit(&self, topic: &str, excess: u64) -> Option<u64> {
         let limits =
             self.brokers.iter().filter_map(|broker| broker.size_limit(topic, excess, self.horizon.goal_percent()));
-        limits.min().map(|bytes| self.rounded(bytes))
+        limits.min().map(|bytes| self.round_limit(bytes))
     }
 
     /// Returns the limit for the fullest broker of `topic`, or `None` if only this one needs a limit.
     ///
-    /// `alone` is the limit for this broker by itself, and `fits` says whether it could also hold a higher one.
-    fn shared_size_limit(&self, topic: &str, segment: u64, alone: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
-        let reported = |broker: &BrokerSpace| broker.size_limit(topic, segment, self.horizon.goal_percent());
-        let mut own = self.brokers.iter().find(|broker| broker.is_own).and_then(reported);
-        let mut highest = alone.saturating_mul(MAX_SHARED_FACTOR.into());
-        // With one volume, only growth makes a limit lower than the report suggests, and the other brokers have that
-        // too. With several, the cause may be that they are uneven.
+    /// `local` is the limit that this broker's projection needs, and `fits` says whether it could hold a higher one.
+    fn shared_size_limit(&self, topic: &str, segment: u64, local: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
+        let by_report = |broker: &BrokerSpace| broker.size_limit(topic, segment, self.horizon.goal_percent());
+        let mut own_reported = self.brokers.iter().find(|broker| broker.is_own).and_then(by_report);
+        let mut max_shared = local.saturating_mul(MAX_SHARED_FACTOR.into());
+        // A report ignores growth, so it suggests a higher limit than `local`. With one volume, growth is the whole
+        // difference, and the other brokers get the same allowance. With several, uneven volumes may cause it.
         if self.volumes.len() == 1 {
-            highest = highest.saturating_add(own.unwrap_or(0).saturating_sub(alone));
+            max_shared = max_shared.saturating_add(own_reported.unwrap_or(0).saturating_sub(local));
         } else {
-            own = None;
+            own_reported = None;
         }
-        let near: Vec<u64> = self.brokers.iter().filter_map(reported).filter(|limit| *limit <= highest).collect();
-        let shared = near.iter().copied().min()?;
-        if shared >= alone && near.len() == 1 {
+        let low_limits: Vec<u64> =
+            self.brokers.iter().filter_map(by_report).filter(|limit| *limit <= max_shared).collect();
+        let shared = low_limits.iter().copied().min()?;
+        if shared >= local && low_limits.len() == 1 {
             return None;
         }
-        // The reports show no growth. The fullest broker is taken to grow like this one, with this much less room.
-        let less_room = own.map_or(0, |own| own - shared);
+        // The fullest broker is assumed to grow like this one, with `less_room` bytes less for each partition. So a
+        // limit fits there if that limit plus `less_room` fits here.
+        let less_room = own_reported.map_or(0, |own| own - shared);
         let lowest = self.brokers.iter().filter_map(|broker| broker.lowest_limit(topic)).min()?;
         // Each host tries the same values, so different estimates of the rates rarely give different limits.
-        let mut tried = shared;
+        let mut candidate = shared;
         loop {
-            let here = rounded_bytes(tried).saturating_add(less_room);
-            if here <= alone || fits(here) || tried <= KIB {
-                return Some(rounded_bytes(tried));
+            let needed_here = rounded_bytes(candidate).saturating_add(less_room);
+            if needed_here <= local || fits(needed_here) || candidate <= KIB {
+                return Some(rounded_bytes(candidate));
             }
-            tried -= tried.div_ceil(MIN_CUT_DIVISOR);
-            if tried <= lowest {
-                return (lowest <= alone + alone / MIN_CUT_DIVISOR).then(|| rounded_bytes(lowest));
+            candidate -= candidate.div_ceil(MIN_CUT_DIVISOR);
+            if candidate <= lowest {
+                return (lowest <= local + local / MIN_CUT_DIVISOR).then(|| rounded_bytes(lowest));
             }
         }
     }
 }
 
-/// Returns the size of a volume on which `bytes` are the goal.
-pub(crate) fn size_for(bytes: u64) -> u64 {
+/// Returns about the highest limit below `too_high` that `fits`, or the initial `limit` if no higher one does.
+fn bisect_limit(mut limit: u64, mut too_high: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
+    while too_high > limit + limit / 64 {
+        let middle: u64 = (u128::from(limit) * u128::from(too_high)).isqrt().try_into().ok()?;
+        if fits(middle) {
+            limit = middle;
+        } else {
+            too_high = middle;
+        }
+    }
+    Some(limit)
+}
+
+/// Returns the size of a volume that `bytes` fill to `GOAL_PERCENT`.
+pub(crate) fn volume_size_for(bytes: u64) -> u64 {
     (bytes / GOAL_PERCENT).saturating_mul(100)
 }
 
 impl Projection {
     /// Returns the limits that make the volume fit and free the `asked` bytes, or `None` if that is needless or futile.
-    pub(crate) fn fit(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
-        VolumeLayout::of([self]).fit(0, choices, asked)
+    pub(crate) fn fit_time_limits(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<TimeLimitFit> {
+        VolumeLayout::from_projections([self]).fit_time_limits(0, choices, asked)
     }
 
+    /// Returns a lower `segment.bytes` if the active segments, which retention cannot delete, take too much space.
     fn smaller_segments(&self, topics: &[FitTopic]) -> Option<u64> {
         let chosen = || topics.iter().filter(|topic| topic.is_chosen);
         let active: u64 =
-            chosen().map(|topic| topic.segment_bytes.saturating_mul(topic.partitions).min(topic.level)).sum();
+            chosen().map(|topic| topic.segment_bytes.saturating_mul(topic.partitions).min(topic.final_bytes)).sum();
         if active <= self.capacity / SEGMENTS_DIVISOR {
             return None;
         }
         let largest = chosen().map(|topic| topic.segment_bytes).max()?;
-        let least = chosen().map(|topic| topic.min_segment_bytes).max()?;
-        fitting_segment_bytes(self.capacity, chosen().map(|topic| topic.partitions).sum(), largest, least)
+        let min_valid = chosen().map(|topic| topic.min_segment_bytes).max()?;
+        fitting_segment_bytes(self.capacity, chosen().map(|topic| topic.partitions).sum(), largest, min_valid)
     }
 
+    /// Returns the topics that are large beside the largest unprotected one, or that the operator has named.
     fn large_topics(&self, choices: &TopicChoices) -> Vec<FitTopic> {
         let mut topics: Vec<FitTopic> =
             self.sources.iter().filter_map(|source| FitTopic::of(source, choices)).collect();
         topics.dedup_by(|a, b| a.name == b.name);
-        topics.order_by_key(|topic| Reverse(topic.level));
+        topics.order_by_key(|topic| Reverse(topic.final_bytes));
         let largest = topics.iter().find(|topic| topic.protection.is_none()).or(topics.first());
-        let least = largest.map_or(0, |topic| topic.level) / LARGE_DIVISOR;
-        topics.retain(|topic| topic.level > least || choices.contains_key(&topic.name));
+        let min_bytes = largest.map_or(0, |topic| topic.final_bytes) / LARGE_DIVISOR;
+        topics.retain(|topic| topic.final_bytes > min_bytes || choices.contains_key(&topic.name));
         topics
     }
 
     /// Checks whether the volume gets nearly full within a week, if the cleaner keeps the most that it may.
     pub(crate) fn depends_on_cleaner(&self) -> bool {
-        let need = self.curve(&VolumeChange::default(), RateReach::Sustained).need(WEEK_SECONDS);
+        let need = self.curve(&VolumeChange::default(), RateReach::Sustained).peak_need(WEEK_SECONDS);
         self.used.saturating_add(need) >= self.capacity / 100 * NEARLY_FULL
     }
 }
 
 /// Rounds down to whole KiB, MiB or GiB, by at most a tenth, and to no less than 1 KiB.
 pub(crate) fn rounded_bytes(bytes: u64) -> u64 {
-    (bytes - bytes % unit_of(bytes)).max(KIB)
+    (bytes - bytes % rounding_unit(bytes)).max(KIB)
 }
 
-fn unit_of(bytes: u64) -> u64 {
+fn rounding_unit(bytes: u64) -> u64 {
     [KIB * KIB * KIB, KIB * KIB].into_iter().find(|unit| bytes / unit >= 10).unwrap_or(KIB)
 }

@@ -1,8 +1,9 @@
 //! Measures how a volume has grown, and how fast it fills.
 //!
 //! `VolumeSamples` remembers the sizes that were seen on a volume, which show what the times of its files do not.
-//! `Past` has what was written in the last day, and how much the volume grew. Both figures come from *traces* (bytes
-//! added over time), from which the forecast takes its rates too.
+//! `RecentGrowth` has what was written in the last day, and how much the volume grew. Both figures come from *traces*
+//! (bytes added over time), from which the forecast takes its rates too. A replica is *trimmed* if it has lost older
+//! segments, and *copying* while it catches up or is moved.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::rate::{DAY, DETAILED_SPAN, MIN_PERIOD, age, float, whole};
-use super::source::{grown, limits_of};
+use super::source::{growth_in_last_day, limits_of};
 use super::{ReplicaLoad, Trace, UsageCause, VolumeFacts, VolumeLoad, Written};
 use crate::log::UsageKind;
 use crate::terms::{Order, Timestamp};
@@ -21,7 +22,7 @@ pub(crate) const WINDOWS_MS: [i64; 2] = [600_000, 86_400_000];
 /// Beyond the recent ones, two samples that are kept are about this share of their age apart.
 const MIN_GAP: f64 = 0.15;
 /// A log that has not changed for this many seconds was idle, and not just between two batches.
-const IDLE: f64 = 10.0;
+const IDLE_S: f64 = 10.0;
 /// A sample that is older than this many seconds says little about the current rate.
 pub(super) const MAX_RECENT: f64 = 90.0;
 
@@ -55,7 +56,7 @@ impl Written {
         segments.order_by_key(|segment| segment.base_offset);
         let replica = ReplicaLoad {
             segments: segments.to_vec(),
-            begun: created.filter(|at| segments.first().is_some_and(|first| *at <= first.written_at)),
+            begun_at: created.filter(|at| segments.first().is_some_and(|first| *at <= first.written_at)),
             ..ReplicaLoad::default()
         };
         replica.written(now)
@@ -83,7 +84,7 @@ pub struct VolumeGrowth {
 
 /// Returns the rate over `WINDOWS_MS[window]`, from a sample of about that age or else from `written`. Returns `None`
 /// if neither is available.
-pub(crate) fn growth(
+pub(crate) fn growth_rate(
     samples: &[UsedSample],
     (volume, used, now): (&str, u64, Timestamp),
     written: Option<Written>,
@@ -91,12 +92,12 @@ pub(crate) fn growth(
 ) -> Option<VolumeGrowth> {
     let span = WINDOWS_MS.get(window).copied()?;
     let age = |sample: &UsedSample| now.0.saturating_sub(sample.at.0);
-    let near = samples
+    let nearest = samples
         .iter()
         .filter(|sample| sample.volume == volume)
         .filter(|sample| (span / 2..=span.saturating_mul(2)).contains(&age(sample)))
         .min_by_key(|sample| age(sample).abs_diff(span));
-    let (bytes, ms, source) = match near {
+    let (bytes, ms, source) = match nearest {
         Some(sample) => (i128::from(used) - i128::from(sample.used), age(sample), GrowthSource::Samples),
         None if window == 0 => (i128::from(written?.minutes), span, GrowthSource::Segments),
         None => (i128::from(written?.day), span, GrowthSource::Segments),
@@ -107,15 +108,15 @@ pub(crate) fn growth(
 
 /// Sizes over time, oldest first. The older they are, the fewer are kept.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Sizes(Vec<(Timestamp, u64)>);
+pub(crate) struct SizeHistory(Vec<(Timestamp, u64)>);
 
-impl Sizes {
-    pub(crate) fn note(&mut self, at: Timestamp, size: u64) {
+impl SizeHistory {
+    pub(crate) fn record(&mut self, at: Timestamp, size: u64) {
         push_sample(&mut self.0, (at, size), |sample| sample.0);
     }
 
     pub(crate) fn trace(&self) -> Trace {
-        Trace::of_sizes(&self.0)
+        Trace::from_sizes(&self.0)
     }
 
     /// Returns the growth per second in the last `seconds`, or since the sample before them.
@@ -138,83 +139,86 @@ pub(crate) struct FolderSample {
 
 #[derive(Debug, Default)]
 struct LogSamples {
+    /// The sizes at which its active segments were seen, oldest first.
     active: Vec<SegmentTimes>,
     /// The base offset of a segment that retention should have deleted, and when that was first seen.
     overdue: Option<(i64, Timestamp)>,
 }
 
-/// The samples of one volume.
 #[derive(Debug, Default)]
 pub(crate) struct VolumeSamples {
     logs: HashMap<PathBuf, LogSamples>,
     /// The first size of each folder, and all its sizes.
-    folders: HashMap<PathBuf, (u64, Sizes)>,
-    /// The bytes outside of the partition dirs.
-    rest: Sizes,
+    folders: HashMap<PathBuf, (u64, SizeHistory)>,
+    outside_partitions: SizeHistory,
 }
 
 impl VolumeSamples {
     /// Records the current sizes of the active segments and of the `folders` that are not Kafka's. It then writes the
     /// history into `load`: each replica's samples, whether its retention is stuck, and the growth of other files.
-    pub(crate) fn note(&mut self, load: &mut VolumeLoad, folders: &[FolderSample]) {
+    pub(crate) fn record(&mut self, load: &mut VolumeLoad, folders: &[FolderSample]) {
         let now = load.now;
-        let mut before = std::mem::take(&mut self.logs);
+        let mut earlier_logs = std::mem::take(&mut self.logs);
         for replica in load.replicas_mut() {
-            let mut log = before.remove(&replica.path).unwrap_or_default();
+            let mut log = earlier_logs.remove(&replica.path).unwrap_or_default();
             if replica.is_copying() {
                 continue;
             }
-            let Some(mut active) = replica.segments.last().copied() else {
-                continue;
-            };
-            if age(active.written_at, now) > IDLE {
+            let Some(mut active) = replica.segments.last().copied() else { continue };
+            // The sample of an idle log is dated now, so that its next writes are not spread over the idle time.
+            if age(active.written_at, now) > IDLE_S {
                 active.written_at = now;
             }
             log.active.retain(|sample| (sample.base_offset, sample.bytes) < (active.base_offset, active.bytes));
             push_sample(&mut log.active, active, |sample| sample.written_at);
             replica.samples.clone_from(&log.active);
-            // A limit that was just lowered leaves overdue segments too, but only until the next retention check.
             let oldest = replica.segments.first().map(|segment| segment.base_offset);
-            let first = if replica.is_overdue(now) { oldest } else { None };
-            log.overdue = first.map(|first| log.overdue.filter(|overdue| overdue.0 == first).unwrap_or((first, now)));
+            let overdue_offset = if replica.is_overdue(now) { oldest } else { None };
+            if log.overdue.map(|(offset, _)| offset) != overdue_offset {
+                log.overdue = overdue_offset.map(|offset| (offset, now));
+            }
+            // A limit that was just lowered leaves overdue segments too. So retention counts as blocked only after
+            // twice the longest time that it needs to remove a file. Dividing ms by 500 gives twice the seconds.
             let grace = replica.limits.map_or(0.0, |limits| float(limits.delay_ms) / 500.0).max(MAX_RECENT);
-            replica.is_blocked = log.overdue.is_some_and(|overdue| age(overdue.1, now) > grace);
+            replica.is_blocked = log.overdue.is_some_and(|(_, since)| age(since, now) > grace);
             self.logs.insert(replica.path.clone(), log);
         }
         self.folders.retain(|dir, _| folders.iter().any(|folder| folder.dir == *dir));
-        load.others = folders.iter().filter_map(|folder| self.note_folder(folder, now)).collect();
+        load.other_growth = folders.iter().filter_map(|folder| self.note_folder(folder, now)).collect();
         if load.replicas.is_some() {
-            self.rest.note(now, load.other_bytes());
-            load.others.push((UsageCause::Unexplained, self.rest.trace()));
+            self.outside_partitions.record(now, load.other_bytes());
+            load.other_growth.push((UsageCause::Unexplained, self.outside_partitions.trace()));
         }
     }
 
     /// Returns the growth of a folder, once it was seen to grow.
     fn note_folder(&mut self, folder: &FolderSample, now: Timestamp) -> Option<(UsageCause, Trace)> {
-        let (first, sizes) = self.folders.entry(folder.dir.clone()).or_insert_with(|| {
+        let (first_size, sizes) = self.folders.entry(folder.dir.clone()).or_insert_with(|| {
             let created = folder.created.map(|at| (at, folder.bytes.saturating_sub(folder.file_bytes)));
-            (folder.bytes, Sizes(created.into_iter().collect()))
+            (folder.bytes, SizeHistory(created.into_iter().collect()))
         });
-        sizes.note(now, folder.bytes);
-        let grown = folder.bytes.checked_sub(*first).filter(|bytes| *bytes > 0)?;
+        sizes.record(now, folder.bytes);
+        let grown = folder.bytes.checked_sub(*first_size).filter(|bytes| *bytes > 0)?;
+        // Name the file if it alone explains the growth.
         let name = if folder.file_bytes >= grown { &folder.file } else { &folder.dir };
         Some((UsageCause::File(name.clone()), sizes.trace()))
     }
 
-    /// Returns the folders that are being sampled.
     pub(crate) fn folders(&self) -> impl Iterator<Item = &Path> {
         self.folders.keys().map(PathBuf::as_path)
     }
 
     /// Checks whether files outside of the partitions and the sampled folders would use up `free` bytes in two days.
+    /// Growth up to twice the rate of the sampled folders counts as explained by them.
     pub(crate) fn has_unnamed_growth(&self, free: u64) -> bool {
-        let named: u64 = self.folders.values().map(|folder| folder.1.rate(IDLE)).sum();
-        float(self.rest.rate(IDLE).saturating_sub(2 * named)) * 2.0 * DAY > float(free)
+        let named: u64 = self.folders.values().map(|(_, sizes)| sizes.rate(IDLE_S)).sum();
+        float(self.outside_partitions.rate(IDLE_S).saturating_sub(2 * named)) * 2.0 * DAY > float(free)
     }
 
-    /// Checks whether a sample is old enough to measure a rate against, and recent enough to show the one at `now`.
+    /// Checks whether the samples show the rates at `now`. That needs one that is younger than `MAX_RECENT`, and at
+    /// least 0.4 s older than `MIN_PERIOD`, the shortest time over which a rate is measured.
     pub(crate) fn is_current(&self, now: Timestamp) -> bool {
-        self.rest.0.iter().any(|sample| (MIN_PERIOD + 0.4..MAX_RECENT).contains(&age(sample.0, now)))
+        self.outside_partitions.0.iter().any(|(at, _)| (MIN_PERIOD + 0.4..MAX_RECENT).contains(&age(*at, now)))
     }
 }
 
@@ -228,9 +232,9 @@ fn push_sample<T>(samples: &mut Vec<T>, new: T, time: impl Fn(&T) -> Timestamp) 
     samples.push(new);
 }
 
-/// The last day of one volume.
+/// What was written to one volume in the last day, and how much it grew.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Past {
+pub(crate) struct RecentGrowth {
     dirs: Vec<PathBuf>,
     /// The writes by the path of each partition dir.
     written: BTreeMap<PathBuf, Written>,
@@ -240,8 +244,8 @@ pub(crate) struct Past {
     growth: Option<Trace>,
 }
 
-impl Past {
-    pub(crate) fn of(load: &VolumeLoad) -> Self {
+impl RecentGrowth {
+    pub(crate) fn measure(load: &VolumeLoad) -> Self {
         let until = load.measured_at();
         let replicas = load.replicas().filter(|replica| replica.log_bytes() > 0);
         Self {
@@ -252,13 +256,13 @@ impl Past {
         }
     }
 
-    pub(crate) fn holds(&self, dir: &Path) -> bool {
+    pub(crate) fn has_dir(&self, dir: &Path) -> bool {
         self.dirs.iter().any(|own_dir| own_dir == dir)
     }
 
-    /// Gives each partition in `facts` its writes. A partition that is newer than `all` has none yet.
+    /// Gives each partition in `facts` its writes, from that of `all` volumes which holds it. A new one has none yet.
     pub(crate) fn add_writes(all: &[Self], facts: &mut VolumeFacts) {
-        let past = all.iter().find(|past| past.holds(&facts.dir));
+        let past = all.iter().find(|past| past.has_dir(&facts.dir));
         for log in &mut facts.usage.logs {
             if matches!(log.kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs) {
                 let written = past.and_then(|past| past.written.get(&facts.dir.join(&log.name)));
@@ -267,7 +271,6 @@ impl Past {
         }
     }
 
-    /// Returns the time from which the growth is known.
     pub(crate) fn known_since(&self) -> Option<Timestamp> {
         let span_ms = whole(self.growth.as_ref()?.span() * 1000.0);
         Some(Timestamp(self.until.0.saturating_sub_unsigned(span_ms)))
@@ -275,20 +278,21 @@ impl Past {
 
     /// Returns the bytes by which the segments have grown since `time`, after deletions.
     pub(crate) fn grown_since(&self, time: Timestamp) -> u64 {
-        self.growth.as_ref().map_or(0, |growth| whole(growth.within(age(time, self.until))))
+        self.growth.as_ref().map_or(0, |growth| whole(growth.bytes_within(age(time, self.until))))
     }
 }
 
 impl ReplicaLoad {
     /// Returns the bytes of its segments that were written in each of the windows before `now`.
     pub(super) fn written(&self, now: Timestamp) -> Written {
+        // With 1.0, compacted segments count at their present size, and not at their size before compaction.
         let trace = self.full_trace(now, 1.0);
-        let [minutes, day] = WINDOWS_MS.map(|window| whole(trace.within(float(window.unsigned_abs()) / 1000.0)));
+        let [minutes, day] = WINDOWS_MS.map(|window| whole(trace.bytes_within(float(window.unsigned_abs()) / 1000.0)));
         Written { minutes, day }
     }
 }
 
-/// Adds up the growth of the `replicas` in the day before `until`.
+/// Adds up the growth of the `replicas` in the day before `until`. Returns `None` if too much of it is in doubt.
 fn net_growth<'a>(replicas: impl Iterator<Item = &'a ReplicaLoad>, until: Timestamp) -> Option<Trace> {
     let mut traces = Vec::new();
     let mut bytes = 0.0;
@@ -296,7 +300,7 @@ fn net_growth<'a>(replicas: impl Iterator<Item = &'a ReplicaLoad>, until: Timest
     for replica in replicas {
         let writes = replica.full_trace(until, 1.0);
         let change = DayChange::of(replica, &writes, until);
-        traces.push(writes.scaled(change.grown / writes.within(DAY).max(1.0)));
+        traces.push(writes.scaled(change.grown / writes.bytes_within(DAY).max(1.0)));
         bytes += float(replica.log_bytes());
         doubt += change.doubt;
     }
@@ -319,7 +323,7 @@ impl DayChange {
     fn of(replica: &ReplicaLoad, writes: &Trace, until: Timestamp) -> Self {
         let limits = limits_of(&[replica], until);
         let span = writes.span();
-        let written = writes.within(DAY);
+        let written = writes.bytes_within(DAY);
         let unknown = Self { grown: 0.0, doubt: written };
         let may_be_cleaned = limits.is_compacted && replica.segments.len() > 1;
         if replica.is_copying() || may_be_cleaned {
@@ -332,11 +336,15 @@ impl DayChange {
         if span < 2.0 * DAY || replica.is_blocked {
             return unknown;
         }
-        let grown = grown(replica, writes, limits, until);
+        let grown = growth_in_last_day(replica, writes, limits, until);
+        // A log at its size limit loses as much as it gains, so its growth is not in doubt.
         if limits.bytes.is_some_and(|limit| replica.log_bytes() >= limit) {
             return Self { grown, doubt: 0.0 };
         }
-        if limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0) {
+        // If the log spans half of `retention.ms` (ms / 2000), that limit is taken to have trimmed it. The writes of
+        // its oldest day then estimate a day's deletions. `grown` cannot be negative, so a shrinkage is doubt.
+        let spans_half_of_retention = limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0);
+        if spans_half_of_retention {
             let deleted = writes.rate(span - DAY..span) * DAY;
             return Self { grown, doubt: (deleted - written).max(0.0) };
         }
@@ -358,11 +366,11 @@ mod tests {
     #[test]
     fn the_sample_nearest_to_the_span_counts_and_only_of_its_volume() {
         let samples = [sample("a", 30, 0), sample("a", 12, 1_000_000), sample("a", 1, 9_000_000), sample("b", 10, 5)];
-        let rate = |used| growth(&samples, ("a", used, NOW), None, 0);
+        let rate = |used| growth_rate(&samples, ("a", used, NOW), None, 0);
         let of = |bytes_per_s| Some(VolumeGrowth { bytes_per_s, source: GrowthSource::Samples });
         assert_eq!(rate(1_720_000), of(1000));
         assert_eq!(rate(280_000), of(-1000));
-        assert_eq!(growth(&samples, ("a", 1, NOW), None, 1), None);
+        assert_eq!(growth_rate(&samples, ("a", 1, NOW), None, 1), None);
     }
 
     #[test]
@@ -385,11 +393,11 @@ mod tests {
     fn without_samples_the_rate_comes_from_segments() {
         let written = Written { minutes: 600_000, day: 8_640_000_000 };
         let rates = [0, 1].map(|window| {
-            growth(&[sample("a", 1, 0)], ("a", 7, NOW), Some(written), window)
+            growth_rate(&[sample("a", 1, 0)], ("a", 7, NOW), Some(written), window)
                 .map(|growth| (growth.bytes_per_s, growth.source))
         });
         assert_eq!(rates, [Some((1000, GrowthSource::Segments)), Some((100_000, GrowthSource::Segments))]);
-        assert_eq!(growth(&[], ("a", 7, NOW), None, 0), None);
+        assert_eq!(growth_rate(&[], ("a", 7, NOW), None, 0), None);
     }
 
     const HOUR: i64 = 3_600_000;
@@ -409,7 +417,7 @@ mod tests {
         };
         ReplicaLoad {
             segments: (0..hours).map(segment).collect(),
-            begun: Some(hours_ago(hours)),
+            begun_at: Some(hours_ago(hours)),
             limits: Some(SizeLimits { ms: Some((hours * HOUR).unsigned_abs()), deletes: true, ..SizeLimits::NONE }),
             ..ReplicaLoad::new("/d/a-0".into(), UsageCause::Topic("a".to_owned()))
         }
@@ -422,7 +430,7 @@ mod tests {
 
     #[test]
     fn a_log_at_its_time_limit_is_written_but_does_not_grow() {
-        let past = Past::of(&volume(vec![hourly(168, 500)]));
+        let past = RecentGrowth::measure(&volume(vec![hourly(168, 500)]));
         assert_eq!(past.written[Path::new("/d/a-0")], Written { minutes: MIB.div_ceil(6), day: 24 * MIB });
         assert_eq!(past.known_since(), Some(hours_ago(24)));
         assert_eq!(past.grown_since(hours_ago(24)), 0);
@@ -430,7 +438,7 @@ mod tests {
 
     #[test]
     fn a_log_that_has_lost_no_segment_grows_by_its_writes() {
-        let past = Past::of(&volume(vec![hourly(10, 0)]));
+        let past = RecentGrowth::measure(&volume(vec![hourly(10, 0)]));
         assert_eq!(past.known_since(), Some(hours_ago(10)));
         assert_eq!([10, 4].map(|hours| past.grown_since(hours_ago(hours))), [10 * MIB, 4 * MIB]);
     }
@@ -439,27 +447,27 @@ mod tests {
     fn a_flood_is_the_only_growth_of_a_log_at_its_limit() {
         let mut replica = hourly(168, 500);
         replica.segments[167].bytes += 50 * MIB;
-        assert_eq!(Past::of(&volume(vec![replica])).grown_since(hours_ago(24)), 50 * MIB);
+        assert_eq!(RecentGrowth::measure(&volume(vec![replica])).grown_since(hours_ago(24)), 50 * MIB);
     }
 
     #[test]
     fn the_growth_is_unknown_if_the_deleted_segments_were_recent() {
-        assert_eq!(Past::of(&volume(vec![hourly(6, 500)])).known_since(), None);
+        assert_eq!(RecentGrowth::measure(&volume(vec![hourly(6, 500)])).known_since(), None);
         let beside_a_large_log = volume(vec![hourly(6, 500), hourly(168, 500)]);
-        assert_eq!(Past::of(&beside_a_large_log).known_since(), Some(hours_ago(24)));
+        assert_eq!(RecentGrowth::measure(&beside_a_large_log).known_since(), Some(hours_ago(24)));
     }
 
     #[test]
     fn a_log_that_was_written_here_costs_one_index() {
         // The dir is far older than the oldest segment, which would hide what retention deletes.
-        let mut load = volume(vec![ReplicaLoad { begun: Some(hours_ago(9_000)), ..hourly(168, 500) }]);
+        let mut load = volume(vec![ReplicaLoad { begun_at: Some(hours_ago(9_000)), ..hourly(168, 500) }]);
         let read = std::cell::RefCell::new(Vec::new());
-        load.date_the_rest(|_, base_offset| {
+        load.date_small_replicas(|_, base_offset| {
             read.borrow_mut().push(base_offset);
             Some(RecordTimes { oldest: hours_ago(168), newest: Some(hours_ago(167)) })
         });
         assert_eq!(read.into_inner(), [500]);
-        assert_eq!(Past::of(&load).grown_since(hours_ago(24)), 0);
+        assert_eq!(RecentGrowth::measure(&load).grown_since(hours_ago(24)), 0);
     }
 
     #[test]
@@ -469,9 +477,9 @@ mod tests {
             SegmentTimes { base_offset: 500, bytes: 168 * MIB, written_at: hours_ago(1) },
             SegmentTimes { base_offset: 900, bytes: MIB, written_at: PAST_END },
         ];
-        let mut load = volume(vec![ReplicaLoad { segments, begun: Some(hours_ago(2)), ..hourly(168, 500) }]);
-        load.date_the_rest(|_, _| Some(RecordTimes { oldest: hours_ago(169), newest: Some(hours_ago(1)) }));
-        assert_eq!(Past::of(&load).written[Path::new("/d/a-0")].day, 24 * MIB);
+        let mut load = volume(vec![ReplicaLoad { segments, begun_at: Some(hours_ago(2)), ..hourly(168, 500) }]);
+        load.date_small_replicas(|_, _| Some(RecordTimes { oldest: hours_ago(169), newest: Some(hours_ago(1)) }));
+        assert_eq!(RecentGrowth::measure(&load).written[Path::new("/d/a-0")].day, 24 * MIB);
     }
 
     #[test]
@@ -480,14 +488,14 @@ mod tests {
             let segments = vec![SegmentTimes { base_offset: 0, bytes: 168 * MIB, written_at: PAST_END }];
             let replica = ReplicaLoad {
                 segments,
-                begun: Some(hours_ago(1)),
+                begun_at: Some(hours_ago(1)),
                 replication: ReplicationState::InSync,
                 ..hourly(168, 0)
             };
             let mut load = VolumeLoad { is_served: false, ..volume(vec![ReplicaLoad { bytes: 168 * MIB, ..replica }]) };
             (load.space.free, load.space.free_root) = (MIB, MIB);
             load.date_by_records(|_, _| Some(RecordTimes { oldest: hours_ago(168), newest: Some(newest) }));
-            Past::of(&load).written[Path::new("/d/a-0")].day
+            RecentGrowth::measure(&load).written[Path::new("/d/a-0")].day
         };
         assert_eq!([written(hours_ago(100)), written(PAST_END)], [168 * MIB, 24 * MIB]);
     }
@@ -497,12 +505,12 @@ mod tests {
         // Each has 30 days of records in one segment, in a dir that was created an hour ago.
         let replica = |number: u32| ReplicaLoad {
             segments: vec![SegmentTimes { base_offset: 0, bytes: 30 * MIB, written_at: PAST_END }],
-            begun: Some(hours_ago(1)),
+            begun_at: Some(hours_ago(1)),
             ..ReplicaLoad::new(format!("/d/a-{number}").into(), UsageCause::Topic("a".to_owned()))
         };
         let mut load = volume((0..100).map(replica).collect());
-        load.date_the_rest(|_, _| Some(RecordTimes { oldest: hours_ago(30 * 24), newest: None }));
-        let days: Vec<u64> = Past::of(&load).written.values().map(|written| written.day).collect();
+        load.date_small_replicas(|_, _| Some(RecordTimes { oldest: hours_ago(30 * 24), newest: None }));
+        let days: Vec<u64> = RecentGrowth::measure(&load).written.values().map(|written| written.day).collect();
         assert_eq!(days, [MIB; 100]);
     }
 }

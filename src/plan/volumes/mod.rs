@@ -24,11 +24,12 @@ pub(crate) use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, MIN_PREALLOCATED, OpenDeletedFiles, SpaceFacts, Written,
 };
 pub(crate) use fit::{
-    CLEANER_BACKOFF_MS, CleanerChange, Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, ProtectionReason, SizeLimit,
-    TopicChoices, rounded_bytes, size_for,
+    CLEANER_BACKOFF_MS, CleanerChange, FitTopic, GOAL_PERCENT, OrdinaryGrowth, ProtectionReason, SizeLimit,
+    TimeLimitFit, TopicChoices, rounded_bytes, volume_size_for,
 };
 pub(crate) use growth::{
-    FolderSample, GrowthSource, Past, SegmentTimes, Sizes, UsedSample, VolumeGrowth, VolumeSamples, WINDOWS_MS,
+    FolderSample, GrowthSource, RecentGrowth, SegmentTimes, SizeHistory, UsedSample, VolumeGrowth, VolumeSamples,
+    WINDOWS_MS,
 };
 pub(crate) use layout::{Horizon, RESCUE_SECONDS, VolumeLayout, VolumeMove, WEEK_SECONDS, move_limit};
 pub(crate) use pressure::{HeldFiles, NEARLY_FULL, Pressure, SOON_SECONDS, Share, UsageCause};

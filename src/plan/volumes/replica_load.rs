@@ -1,8 +1,10 @@
 //! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files. A
 //! *trace* is the bytes that were added to one of them over time.
 //!
-//! Write rates come from the modification times of the segments. Those mislead if a replica was copied or has caught
-//! up, so *dating* replaces them with the times of the records, read from the time indexes.
+//! Write rates come from the modification times of the segments, and from *samples*: the sizes that an active segment
+//! had at earlier times. File times mislead for a *copy*, a replica that got its records long after they were produced,
+//! as in a reassignment. So *dating* replaces them with the times of the records, read from the time indexes. A
+//! record's *lag* is how much older it is than its file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -16,7 +18,7 @@ use crate::terms::{Offset, Order, Timestamp};
 pub(crate) const MIN_WRITING_MS: u64 = 5_000;
 /// The writes show the effect of a quota after this many seconds.
 pub(crate) const QUOTA_EFFECT_SECONDS: u64 = 15;
-/// A record is not current if its time is this many seconds from that of its file.
+/// A record is old if its lag exceeds this many seconds.
 const MAX_LAG: f64 = 600.0;
 /// A fetch has ended if nothing was written for this many seconds.
 const FETCH_PAUSE: f64 = 2.0;
@@ -25,8 +27,8 @@ const MIN_OUTAGE: f64 = 5.0;
 /// A catch-up writes at least this many times as fast as the producers.
 const CATCH_UP_SPEED: f64 = 4.0;
 /// A copy is dated by about this many of its segments.
-const PROBES: usize = 6;
-/// Dating stops after this many replicas in a row that are no copies, or after `MAX_DATED` in all.
+const PROBED_SEGMENTS: usize = 6;
+/// Dating stops after this many replicas in a row that are not copies, or after `MAX_DATED` in all.
 const MAX_ORIGINALS: usize = 64;
 const MAX_DATED: usize = 2_000;
 /// By default, Kafka indexes a segment once it has this many bytes.
@@ -40,6 +42,7 @@ const NEGLIGIBLE_DIVISOR: u64 = 200;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "Kafka's own settings")]
 pub(crate) struct SizeLimits {
+    /// `retention.ms` and `retention.bytes`. `None` means unlimited.
     pub(crate) ms: Option<u64>,
     pub(crate) bytes: Option<u64>,
     /// Whether the cleanup policy applies those two limits.
@@ -47,7 +50,6 @@ pub(crate) struct SizeLimits {
     pub(crate) is_compacted: bool,
     pub(crate) is_tiered: bool,
     pub(crate) segment_bytes: u64,
-    /// The lowest `segment.bytes` that is valid.
     pub(crate) min_segment_bytes: u64,
     pub(crate) segment_ms: u64,
     /// The longest time from reaching a limit to the removal of the file.
@@ -105,19 +107,20 @@ pub(crate) struct VolumeLoad {
     pub(crate) cordoned: Vec<PathBuf>,
     pub(crate) space: SpaceFacts,
     pub(crate) now: Timestamp,
+    /// Whether a running broker writes to it.
     pub(crate) is_served: bool,
     /// When the process that serves it was started.
-    pub(crate) started: Option<Timestamp>,
+    pub(crate) broker_started: Option<Timestamp>,
     pub(crate) quota: Option<Quota>,
     /// The partition dirs on the volume. It is `None` if some cannot be listed, so that no topic is wrongly blamed.
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.
-    pub(crate) others: Vec<(UsageCause, Trace)>,
-    pub(crate) held: Option<HeldFiles>,
+    pub(crate) other_growth: Vec<(UsageCause, Trace)>,
+    pub(crate) held_files: Option<HeldFiles>,
     /// The topics whose oldest segments a cleanup has deleted. Their rates count for a day despite the short history.
     pub(crate) cleaned_up: BTreeSet<String>,
     /// The topics that have got a new retention from this host in the last day, each with the times.
-    pub(crate) limited: BTreeMap<String, BTreeSet<Timestamp>>,
+    pub(crate) retention_changes: BTreeMap<String, BTreeSet<Timestamp>>,
 }
 
 impl VolumeLoad {
@@ -128,13 +131,13 @@ impl VolumeLoad {
             space,
             now,
             is_served: true,
-            started: None,
+            broker_started: None,
             quota: None,
             replicas: None,
-            others: Vec::new(),
-            held: None,
+            other_growth: Vec::new(),
+            held_files: None,
             cleaned_up: BTreeSet::new(),
-            limited: BTreeMap::new(),
+            retention_changes: BTreeMap::new(),
         }
     }
 
@@ -162,9 +165,9 @@ impl VolumeLoad {
     /// Returns the replicas that were written in the last day, those with the most bytes of that day first. There are
     /// none if they are too small to matter, so that nothing more is read about them.
     pub(crate) fn busiest(&mut self) -> Vec<&mut ReplicaLoad> {
-        let least = self.space.free / NEGLIGIBLE_DIVISOR;
+        let min_bytes = self.space.free / NEGLIGIBLE_DIVISOR;
         let all = self.recently_written();
-        if all.iter().map(|replica| replica.bytes).sum::<u64>() < least {
+        if all.iter().map(|replica| replica.bytes).sum::<u64>() < min_bytes {
             return Vec::new();
         }
         all
@@ -172,18 +175,18 @@ impl VolumeLoad {
 
     fn recently_written(&mut self) -> Vec<&mut ReplicaLoad> {
         let at = self.measured_at();
-        let recent = |replica: &ReplicaLoad| -> u64 {
+        let recent_bytes = |replica: &ReplicaLoad| -> u64 {
             let of_last_day = replica.segments.iter().rev().take_while(|segment| age(segment.written_at, at) < DAY);
             of_last_day.map(|segment| segment.bytes).sum()
         };
-        let mut all: Vec<_> =
-            self.replicas_mut().map(|replica| (recent(replica), replica)).filter(|pair| pair.0 > 0).collect();
-        all.order_by_key(|pair| std::cmp::Reverse(pair.0));
-        all.into_iter().map(|pair| pair.1).collect()
+        let with_bytes = self.replicas_mut().map(|replica| (recent_bytes(replica), replica));
+        let mut all: Vec<_> = with_bytes.filter(|(bytes, _)| *bytes > 0).collect();
+        all.order_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
+        all.into_iter().map(|(_, replica)| replica).collect()
     }
 
-    /// Returns the replicas that [`Self::date_by_records`] may ask for, in that order.
-    pub(crate) fn datable(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
+    /// Returns the replicas whose indexes [`Self::date_by_records`] may read, in that order.
+    pub(crate) fn replicas_to_date(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
         self.busiest().into_iter().filter(|replica| !replica.is_copying()).take(MAX_DATED)
     }
 
@@ -191,16 +194,17 @@ impl VolumeLoad {
     pub(crate) fn date_by_records(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
         let mut originals = 0;
         let has_filled_up = self.has_filled_up();
-        for replica in self.datable() {
-            originals = if replica.date_by_records(&read, has_filled_up) == Some(true) { 0 } else { originals + 1 };
+        for replica in self.replicas_to_date() {
+            let is_copy = replica.date_by_records(&read, has_filled_up) == Some(true);
+            originals = if is_copy { 0 } else { originals + 1 };
             if originals == MAX_ORIGINALS {
                 break;
             }
         }
     }
 
-    /// Returns the replicas that [`Self::date_the_rest`] asks for, in that order.
-    pub(crate) fn undated(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
+    /// Returns the replicas whose indexes [`Self::date_small_replicas`] reads, in that order.
+    pub(crate) fn undated_replicas(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
         let needs_dating = |replica: &&mut ReplicaLoad| {
             let is_indexed = replica.segments.first().is_some_and(|first| first.bytes >= INDEX_INTERVAL);
             is_indexed && !replica.is_dated && !replica.is_copying()
@@ -210,9 +214,9 @@ impl VolumeLoad {
 
     /// Dates the replicas that are too small to change the projection. The figures of their topics still need that.
     /// Only the first segment is read, unless its records are older than its file, as in a copy.
-    pub(crate) fn date_the_rest(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
+    pub(crate) fn date_small_replicas(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
         let has_filled_up = self.has_filled_up();
-        for replica in self.undated() {
+        for replica in self.undated_replicas() {
             let Some(first) = replica.segments.first().copied() else { continue };
             let Some(head) = read(replica, first.base_offset) else { continue };
             let may_be_copy = head.newest.is_some_and(|newest| age(newest, first.written_at) > 2.0 * MIN_PERIOD);
@@ -239,13 +243,14 @@ pub(crate) struct ReplicaLoad {
     pub(crate) cause: UsageCause,
     pub(crate) bytes: u64,
     pub(crate) stale_bytes: u64,
-    /// The part of both that comes back by itself: deleted and temporary files, and preallocated blocks.
-    pub(crate) returning: u64,
+    /// The part of `bytes` and `stale_bytes` (files that are no longer part of the log) that Kafka frees by itself:
+    /// deleted and temporary files, and preallocated blocks.
+    pub(crate) self_freeing: u64,
     /// The segments in the order of their offsets.
     pub(crate) segments: Vec<SegmentTimes>,
     /// When the first segment was created, if that is known.
-    pub(crate) begun: Option<Timestamp>,
-    /// Whether its indexes were asked when its records were written.
+    pub(crate) begun_at: Option<Timestamp>,
+    /// Whether the times of its records were looked up in its time indexes.
     pub(crate) is_dated: bool,
     /// The sizes at which the active segments were seen, oldest first.
     pub(crate) samples: Vec<SegmentTimes>,
@@ -253,7 +258,7 @@ pub(crate) struct ReplicaLoad {
     /// The bytes that it has still to copy.
     pub(crate) incoming: u64,
     /// The growth of the leader's log, if the leader was asked.
-    pub(crate) leader: Option<Trace>,
+    pub(crate) leader_trace: Option<Trace>,
     /// `None` if the topic's settings are unknown.
     pub(crate) limits: Option<SizeLimits>,
     /// The limits that the cluster has now, which a stopped broker applies only once it runs.
@@ -261,7 +266,7 @@ pub(crate) struct ReplicaLoad {
     /// Whether retention is known not to delete its oldest segment when that is due.
     pub(crate) is_blocked: bool,
     /// How far the cleaner has got, and what it keeps. It is `None` unless a run or a sample of the keys shows that.
-    pub(crate) cleaned: Option<CleanerProgress>,
+    pub(crate) cleaner_progress: Option<CleanerProgress>,
 }
 
 impl ReplicaLoad {
@@ -281,6 +286,7 @@ impl ReplicaLoad {
         Some(self.segments.iter().rfind(|segment| segment.bytes > 0)?.written_at)
     }
 
+    /// Checks whether it is written by a move or a catch-up, so that its files do not show the producers' rate.
     pub(super) fn is_copying(&self) -> bool {
         self.cause == UsageCause::Move || self.replication == ReplicationState::CatchingUp
     }
@@ -292,59 +298,62 @@ impl ReplicaLoad {
 
     /// Checks whether its oldest segment was past a limit two retention checks before `now`.
     pub(super) fn is_overdue(&self, now: Timestamp) -> bool {
-        let (Some(limits), Some((first, later))) = (self.limits, self.segments.split_first()) else {
-            return false;
-        };
+        let (Some(limits), Some((first, later))) = (self.limits, self.segments.split_first()) else { return false };
         let due = now.0.saturating_sub_unsigned(limits.delay_ms.saturating_mul(2));
-        let settled =
+        let later_bytes_then =
             || later.iter().filter(|segment| segment.written_at.0 < due).map(|segment| segment.bytes).sum::<u64>();
         limits.ms.is_some_and(|ms| first.bytes > 0 && first.written_at.0.saturating_add_unsigned(ms) < due)
-            || limits.bytes.is_some_and(|bytes| settled() > bytes)
+            || limits.bytes.is_some_and(|bytes| later_bytes_then() > bytes)
     }
 
     /// Counts the segments that the cleaner has finished.
     pub(super) fn cleaned_segments(&self) -> usize {
         let bases = self.segments.iter().map(|segment| Offset(segment.base_offset));
-        self.cleaned.map_or(0, |cleaned| cleaned_segments(bases, cleaned.first_dirty))
+        self.cleaner_progress.map_or(0, |cleaned| cleaned_segments(bases, cleaned.first_dirty))
     }
 
-    /// Works like [`Self::trace`], but includes the records that the cleaner has removed.
+    /// Works like `trace`, but includes the records that the cleaner has removed. It estimates them from `lasting`, the
+    /// share of the written bytes that the cleaner keeps for good.
     pub(super) fn trace_before_cleaning(&self, until: Timestamp) -> Trace {
-        let kept = self.cleaned.map(|cleaned| cleaned.kept.lasting).filter(|kept| *kept >= MIN_TRACEABLE_SHARE);
-        self.scaled_trace(until, kept.unwrap_or(1.0))
+        let kept =
+            self.cleaner_progress.map(|cleaned| cleaned.kept.lasting).filter(|kept| *kept >= MIN_TRACEABLE_SHARE);
+        self.trace_if_long_enough(until, kept.unwrap_or(1.0))
     }
 
     /// Returns its writes until `until`, by the times of its files and by its samples.
     pub(super) fn trace(&self, until: Timestamp) -> Trace {
-        self.scaled_trace(until, 1.0)
+        self.trace_if_long_enough(until, 1.0)
     }
 
     /// Works like [`Self::full_trace`], but is empty if the writes were too brief to show a rate.
-    fn scaled_trace(&self, until: Timestamp, kept: f64) -> Trace {
+    fn trace_if_long_enough(&self, until: Timestamp, kept: f64) -> Trace {
         let trace = self.full_trace(until, kept);
-        let least = if self.samples.is_empty() { float(MIN_WRITING_MS) / 1000.0 } else { MIN_PERIOD };
-        if trace.span() - trace.idle() < least { Trace::new([]) } else { trace }
+        let min_seconds = if self.samples.is_empty() { float(MIN_WRITING_MS) / 1000.0 } else { MIN_PERIOD };
+        if trace.span() - trace.idle_seconds() < min_seconds { Trace::new([]) } else { trace }
     }
 
-    /// Returns the trace if the cleaned segments have the share `kept` of their original size.
+    /// Builds the trace from the segments and the samples, newest first. The cleaned segments are taken to have the
+    /// share `kept` of their original size.
     pub(super) fn full_trace(&self, until: Timestamp, kept: f64) -> Trace {
         let cleaned = self.cleaned_segments();
         let mut points = Vec::<TracePoint>::new();
-        let mut after = 0.0;
+        let mut newer_bytes = 0.0;
         let mut samples = self.samples.iter().rev().peekable();
         for (index, segment) in self.segments.iter().enumerate().rev() {
             let end = age(segment.written_at, until);
+            // Changes of the rate matter only within `DETAILED_SPAN`. Beyond it, only the oldest segment gets a point.
             if segment.bytes > 0 && points.last().is_none_or(|point| point.age < DETAILED_SPAN || index == 0) {
-                points.push(TracePoint { age: end, bytes: after });
+                points.push(TracePoint { age: end, bytes: newer_bytes });
             }
-            after += float(segment.bytes) / if index < cleaned { kept } else { 1.0 };
+            newer_bytes += float(segment.bytes) / if index < cleaned { kept } else { 1.0 };
             while let Some(sample) = samples.next_if(|sample| sample.base_offset >= segment.base_offset) {
                 if sample.base_offset == segment.base_offset && sample.bytes < segment.bytes {
-                    points.push(TracePoint { age: age(sample.written_at, until), bytes: after - float(sample.bytes) });
+                    let bytes = newer_bytes - float(sample.bytes);
+                    points.push(TracePoint { age: age(sample.written_at, until), bytes });
                 }
             }
         }
-        points.extend(self.begun.map(|at| TracePoint { age: age(at, until), bytes: after }));
+        points.extend(self.begun_at.map(|at| TracePoint { age: age(at, until), bytes: newer_bytes }));
         Trace::new(points)
     }
 
@@ -393,18 +402,16 @@ impl ReplicaLoad {
 
     /// Checks whether it has one segment, whose `oldest` record is much older than its file.
     pub(crate) fn begins_with_old_records(&self, oldest: Timestamp) -> bool {
-        self.segments.len() == 1 && self.begun.is_some_and(|begun| age(oldest, begun) > MAX_LAG)
+        self.segments.len() == 1 && self.begun_at.is_some_and(|begun| age(oldest, begun) > MAX_LAG)
     }
 
     /// Checks whether it was seen to grow about as fast as the times of its files say.
-    fn keeps_its_rate(&self) -> bool {
-        let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else {
-            return false;
-        };
+    fn grows_at_file_rate(&self) -> bool {
+        let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else { return false };
         let trace = self.trace(last.written_at);
-        let seen = age(first.written_at, last.written_at);
-        let whole = trace.rate(0.0..trace.span()).max(trace.rate(0.0..trace.span().min(MAX_LAG)));
-        trace.rate(0.0..seen) > whole / 2.0
+        let sampled_seconds = age(first.written_at, last.written_at);
+        let file_rate = trace.rate(0.0..trace.span()).max(trace.rate(0.0..trace.span().min(MAX_LAG)));
+        trace.rate(0.0..sampled_seconds) > file_rate / 2.0
     }
 
     /// Finds when its first segment began. If the records are much older than their files, the replica is a copy, and
@@ -415,32 +422,36 @@ impl ReplicaLoad {
         has_filled_up: bool,
     ) -> Option<bool> {
         self.is_dated = true;
-        // A mirror produces old records too. Take them for produced if the replica is in sync, and has kept its rate or
-        // has filled the volume.
-        let is_produced = self.replication == ReplicationState::InSync && (has_filled_up || self.keeps_its_rate());
+        // MirrorMaker writes old records too, and then the file times show the true rate. Assume such a producer if the
+        // replica is in sync, and either still grows at that rate or has filled the volume.
+        let is_produced = self.replication == ReplicationState::InSync && (has_filled_up || self.grows_at_file_rate());
         let first = *self.segments.first()?;
         let closed = self.segments.len() - 1;
         let head = read(self, first.base_offset)?;
-        let newest = |index: usize| {
+        let probe = |index: usize| {
             let segment = self.segments.get(index)?;
             let times = if index == 0 { head } else { read(self, segment.base_offset)? };
             Some((index, times.newest?.min(segment.written_at)))
         };
-        let tail = closed.checked_sub(1).and_then(newest);
-        let tail_lag = tail.and_then(|(index, at)| Some(age(at, self.segments.get(index)?.written_at)));
+        // Measure the lag in the last closed segment (the tail) and in the first one (the head).
+        let tail = closed.checked_sub(1).and_then(probe);
+        let tail_lag = tail.and_then(|(index, at)| Some(age(at, self.segments.get(index)?.written_at))).unwrap_or(0.0);
         // A copy that has caught up within its first segment is late only at the start of that.
-        let start_lag = self.begun.map_or(0.0, |begun| age(head.oldest, begun));
-        let lag = head.newest.map_or(0.0, |newest| age(newest, first.written_at)).max(start_lag);
-        // A copy is written much faster than its records were.
-        let took = age(self.begun.unwrap_or(first.written_at), self.written_at()?);
-        let is_late = tail_lag.is_some_and(|lag| lag > MAX_LAG);
-        let is_copy = is_late || lag - tail_lag.unwrap_or(0.0) > (took / 4.0).clamp(2.0 * MIN_PERIOD, MAX_LAG);
-        let begun =
-            Some(head.oldest).filter(|oldest| *oldest < head.newest.unwrap_or(first.written_at).min(first.written_at));
+        let start_lag = self.begun_at.map_or(0.0, |begun| age(head.oldest, begun));
+        let head_lag = head.newest.map_or(0.0, |newest| age(newest, first.written_at)).max(start_lag);
+        // A copy is written much faster than its records were, so its lag shrinks. It must shrink by a quarter of the
+        // writing time, limited to between twice the shortest measurable period (`MIN_PERIOD`) and `MAX_LAG`.
+        let writing_time = age(self.begun_at.unwrap_or(first.written_at), self.written_at()?);
+        let is_tail_late = tail_lag > MAX_LAG;
+        let is_copy = is_tail_late || head_lag - tail_lag > (writing_time / 4.0).clamp(2.0 * MIN_PERIOD, MAX_LAG);
+        let head_end = head.newest.unwrap_or(first.written_at).min(first.written_at);
+        let begun = (head.oldest < head_end).then_some(head.oldest);
         if !is_copy {
-            // A startup deletes the snapshot that showed when the oldest segment began.
+            // A startup deletes the snapshot that showed when the oldest segment began, so use the time of its first
+            // record. `shift` converts that from the records' time to the file's.
             let shift = head.newest.map_or(0, |newest| first.written_at.0.saturating_sub(newest.0).max(0));
-            self.begun = self.begun.max(begun.map(|time| Timestamp(time.0.saturating_add(shift))));
+            self.begun_at = self.begun_at.max(begun.map(|time| Timestamp(time.0.saturating_add(shift))));
+            // Records with timestamps in the future keep retention from deleting their segment.
             let is_ahead = head.newest.is_some_and(|newest| age(first.written_at, newest) > MAX_LAG);
             self.is_blocked |= is_ahead && self.is_overdue(self.written_at()?);
             self.date_catch_ups(read);
@@ -448,16 +459,27 @@ impl ReplicaLoad {
         }
         // Old records that current ones have followed are no longer arriving, whoever wrote them.
         let has_caught_up = head.newest.is_some_and(|newest| age(newest, first.written_at) <= MAX_LAG);
-        if is_produced && (is_late || closed == 0 && !has_caught_up) {
+        let gets_old_records = is_tail_late || closed == 0 && !has_caught_up;
+        if is_produced && gets_old_records {
             return Some(false);
         }
-        let earlier = (0..closed.saturating_sub(1)).step_by(closed.div_ceil(PROBES).max(1));
-        let known: Vec<_> = earlier.filter_map(newest).chain(tail).collect();
-        for (&(from, start), &(to, end)) in known.iter().zip(known.iter().skip(1).chain(known.last())) {
+        let earlier = (0..closed.saturating_sub(1)).step_by(closed.div_ceil(PROBED_SEGMENTS).max(1));
+        let probes: Vec<_> = earlier.filter_map(probe).chain(tail).collect();
+        self.date_between(&probes, is_tail_late);
+        self.begun_at = begun;
+        if self.replication != ReplicationState::InSync {
+            self.samples.clear();
+        }
+        Some(true)
+    }
+
+    /// Spaces the segments evenly between the `probes`, each of which is a segment's index and its last record's time.
+    fn date_between(&mut self, probes: &[(usize, Timestamp)], is_tail_late: bool) {
+        for (&(from, start), &(to, end)) in probes.iter().zip(probes.iter().skip(1).chain(probes.last())) {
             // Segments that came after the copy have their own times.
             let is_original =
                 self.segments.get(from).is_some_and(|segment| age(start, segment.written_at) < MIN_PERIOD);
-            if is_original && !is_late {
+            if is_original && !is_tail_late {
                 continue;
             }
             let step = end.0.saturating_sub(start.0) / i64::try_from(to - from).unwrap_or(1).max(1);
@@ -465,18 +487,14 @@ impl ReplicaLoad {
                 segment.written_at = segment.written_at.min(Timestamp(start.0.saturating_add(step * count)));
             }
         }
-        self.begun = begun;
-        if self.replication != ReplicationState::InSync {
-            self.samples.clear();
-        }
-        Some(true)
     }
 
     /// Gives the segments that a catch-up of the last day has written the times of their records. By the times of
     /// their files, they are a flood after a pause. That is done for the longest pause, and for the latest one.
     fn date_catch_ups(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) {
         let Some(now) = self.written_at() else { return };
-        let mut pauses = Vec::new();
+        // Each pause has its seconds and the index of the segment after it. The latest comes first.
+        let mut pauses: Vec<(f64, usize)> = Vec::new();
         for (index, three) in self.segments.windows(3).enumerate().rev() {
             let [before, first, next] = three else { continue };
             if age(first.written_at, now) > DAY {
@@ -487,19 +505,17 @@ impl ReplicaLoad {
                 pauses.push((pause, index + 1));
             }
         }
-        let latest = pauses
-            .first()
-            .filter(|pause| self.segments.get(pause.1).is_some_and(|segment| age(segment.written_at, now) < MAX_LAG));
-        let longest = pauses
-            .iter()
-            .filter(|pause| pause.0 > MAX_LAG && Some(*pause) != latest)
-            .max_by(|a, b| a.0.total_cmp(&b.0));
+        let is_recent = |index: usize| self.segments.get(index).is_some_and(|next| age(next.written_at, now) < MAX_LAG);
+        let latest = pauses.first().filter(|(_, index)| is_recent(*index));
+        let others = pauses.iter().filter(|pause| Some(*pause) != latest);
+        let longest = others.filter(|(seconds, _)| *seconds > MAX_LAG).max_by(|(a, _), (b, _)| a.total_cmp(b));
         for &(pause, first) in latest.into_iter().chain(longest) {
             self.date_catch_up(first, pause, read);
         }
     }
 
-    /// Dates the segments from the index `first` on, which follow a `pause` of these seconds, while their records are old.
+    /// Dates the segments from the index `first` on, which follow a `pause` in seconds, while their records lag by more
+    /// than a tenth of that pause. That threshold is at most a minute.
     fn date_catch_up(
         &mut self,
         first: usize,
@@ -533,8 +549,8 @@ impl ReplicaLoad {
 mod tests {
     use super::*;
 
-    /// Returns the bytes per second of the last 12 s of a replica with a segment of 1,000 bytes a second, which got nothing
-    /// from second 300 to 400, and then ten segments a second. `record_time` dates those by their number.
+    /// Returns the bytes per second of the last 12 s of a replica with a segment of 1,000 bytes a second, which got
+    /// nothing from second 300 to 400, and then ten segments a second. `record_time` dates those by their number.
     fn rate_after_a_pause(record_time: impl Fn(i64) -> i64) -> f64 {
         let file_time = |number: i64| if number < 300 { number * 1000 } else { 400_000 + (number - 300) * 100 };
         let mut replica = ReplicaLoad::new(PathBuf::new(), UsageCause::Topic("events".to_owned()));

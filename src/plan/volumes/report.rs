@@ -1,11 +1,13 @@
-//! Derives the state of each log dir, growth estimates and findings from the volume measurements.
+//! Builds the report of `krescue volumes` from the measurements: one row for each log dir, with its state and growth
+//! rates, and the findings about it. `elsewhere` marks a partition dir on another volume, and `is_whole` a finished
+//! count.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::growth::growth;
+use super::growth::growth_rate;
 use super::{DirProblem, DirUsage, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts, VolumeGrowth, Written};
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
@@ -13,7 +15,7 @@ use crate::plan::preflight::is_exhausted;
 use crate::terms::{CommandLine, IoFailure, Placeholder, Timestamp, rights, shell};
 
 /// The tables of a file system take at most 1/N of its size, and its journal at most this many bytes.
-const TABLES_SHARE: u64 = 12;
+const TABLES_DIVISOR: u64 = 12;
 const MAX_JOURNAL_BYTES: u64 = 2 << 30;
 /// The minimum size at which reserved space, holes and open deleted files are reported.
 const MIN_REPORTED_BYTES: u64 = 1 << 20;
@@ -91,7 +93,6 @@ pub struct VolumeRow {
 }
 
 impl VolumeRow {
-    /// Returns the finding that the volume is full, if it is.
     pub(crate) fn full_finding(&self) -> Option<Finding> {
         if !self.is_exhausted() {
             return None;
@@ -110,7 +111,6 @@ impl VolumeRow {
         self.kinds.kafka().allocated
     }
 
-    /// Returns whether a part of the log dir could not be read, so that its usage is unknown.
     pub(crate) fn has_unreadable_parts(&self) -> bool {
         self.state == LogDirState::Unknown || self.facts.usage.logs.iter().any(|log| log.error.is_some())
     }
@@ -137,12 +137,11 @@ impl VolumeRow {
     }
 
     /// Returns the bytes of deleted files that are still open.
-    pub(crate) fn held(&self) -> u64 {
+    pub(crate) fn held_bytes(&self) -> u64 {
         self.facts.held.iter().map(|held| held.allocated).sum()
     }
 
-    /// Checks whether the volume has no space that is worth a forecast. The check of the host says what a startup
-    /// needs.
+    /// Checks whether the volume is too full for any startup, even one that recovers nothing.
     pub(crate) fn is_exhausted(&self) -> bool {
         self.facts.space.is_some_and(|space| is_exhausted(space.free))
     }
@@ -161,10 +160,10 @@ pub struct VolumeReport {
 impl VolumeReport {
     /// Analyzes `facts`. A volume counts as full at `full_at` percent.
     pub fn of(facts: Vec<VolumeFacts>, samples: &[UsedSample], now: Timestamp, full_at: u64) -> Self {
-        let mut rows: Vec<VolumeRow> = facts.into_iter().map(row).collect();
+        let mut rows: Vec<VolumeRow> = facts.into_iter().map(initial_row).collect();
         add_volume_figures(&mut rows, samples, now, full_at);
-        balance(&mut rows);
-        place(&mut rows);
+        add_imbalance(&mut rows);
+        mark_next_placement(&mut rows);
         Self { rows, at: now, full_at }
     }
 
@@ -175,7 +174,7 @@ impl VolumeReport {
 
     /// Returns the findings for one log dir.
     pub fn findings(&self, row: &VolumeRow) -> Vec<Finding> {
-        let mut findings: Vec<Finding> = row.facts.problems.iter().map(problem).collect();
+        let mut findings: Vec<Finding> = row.facts.problems.iter().map(problem_finding).collect();
         if let Some(space) = row.facts.space {
             if let Some(full) = row.full_finding() {
                 findings.push(full);
@@ -189,7 +188,7 @@ impl VolumeReport {
                 findings.push(volume_finding(Severity::Routine, text));
             }
         }
-        if row.facts.options.split(',').any(is_quota) {
+        if row.facts.options.split(',').any(is_quota_option) {
             let text = "The volume is mounted with quotas. The broker's user may get less than the free space shown.";
             findings.push(volume_finding(Severity::Routine, text));
         }
@@ -210,11 +209,11 @@ impl VolumeReport {
     ///
     /// The reported size leaves out the file system's journal and tables, so a difference that they may explain is
     /// `None`.
-    pub(crate) fn growable(row: &VolumeRow) -> Option<u64> {
+    pub(crate) fn growable_bytes(row: &VolumeRow) -> Option<u64> {
         let device = row.facts.device_bytes?;
         let total = row.facts.space?.total;
         let beyond = device.checked_sub(total)?;
-        (beyond > total / TABLES_SHARE + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)
+        (beyond > total / TABLES_DIVISOR + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)
     }
 }
 
@@ -241,8 +240,9 @@ fn held_finding(held: &OpenDeletedFiles) -> Finding {
     let size = size_text(held.allocated);
     let text = format!("Process {pid} ({command}) keeps {files} open ({size}), including {}.", largest.display());
     let finding = volume_finding(Severity::Routine, text);
+    // Kafka did not delete this segment itself, so the open file may be the last copy of its records.
     if held.has_segment() {
-        return finding.next(OpenDeletedFiles::save_first());
+        return finding.next(OpenDeletedFiles::save_first_advice());
     }
     finding.next("The space is freed when that process closes the files or exits.")
 }
@@ -272,12 +272,12 @@ fn content_findings(usage: &DirUsage) -> Vec<Finding> {
     findings
 }
 
-fn is_quota(option: &str) -> bool {
+fn is_quota_option(option: &str) -> bool {
     let name = option.split('=').next().unwrap_or_default();
     !name.starts_with("no") && (name.ends_with("quota") || name.starts_with("usrjquota"))
 }
 
-fn row(facts: VolumeFacts) -> VolumeRow {
+fn initial_row(facts: VolumeFacts) -> VolumeRow {
     VolumeRow {
         state: LogDirState::of(&facts.problems),
         kinds: facts.usage.by_kind(),
@@ -320,7 +320,7 @@ fn add_volume_figures(rows: &mut [VolumeRow], samples: &[UsedSample], now: Times
         let written = totals.map(|totals| totals.written);
         let free = space.free_below(full_at);
         row.foreign = totals.map(|totals| space.used().saturating_sub(totals.kafka));
-        row.growth = [0, 1].map(|window| growth(samples, (volume, space.used(), now), written, window));
+        row.growth = [0, 1].map(|window| growth_rate(samples, (volume, space.used(), now), written, window));
         row.full_in = row.growth.map(|growth| match free {
             0 => Some(0),
             _ => free.checked_div(u64::try_from(growth?.bytes_per_s).ok()?),
@@ -328,8 +328,7 @@ fn add_volume_figures(rows: &mut [VolumeRow], samples: &[UsedSample], now: Times
     }
 }
 
-/// Sets each row's `imbalance`.
-fn balance(rows: &mut [VolumeRow]) {
+fn add_imbalance(rows: &mut [VolumeRow]) {
     let sizes: Vec<u64> = rows.iter().filter(|row| row.facts.volume.is_some()).map(VolumeRow::kafka).collect();
     let count = sizes.len() as u64;
     let sum = sizes.iter().sum::<u64>();
@@ -344,23 +343,23 @@ fn balance(rows: &mut [VolumeRow]) {
 
 /// Sets `takes_next`. Kafka places a new replica on the dir with the fewest logs, current and future ones. If all are
 /// cordoned, it takes the first.
-fn place(rows: &mut [VolumeRow]) {
+fn mark_next_placement(rows: &mut [VolumeRow]) {
     if rows.len() < 2 {
         return;
     }
     let is_replica = |kind| matches!(kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs);
-    let logs = |row: &VolumeRow| row.facts.usage.logs.iter().filter(|log| is_replica(log.kind)).count();
+    let log_count = |row: &VolumeRow| row.facts.usage.logs.iter().filter(|log| is_replica(log.kind)).count();
     let can_take = |row: &VolumeRow| row.state == LogDirState::Online && row.facts.usage.is_whole;
-    let offered = rows.iter().enumerate().filter(|(_, row)| can_take(row));
-    let fewest = offered.min_by_key(|(_, row)| logs(row)).map(|(number, _)| number);
-    let first = || rows.iter().position(|row| row.state == LogDirState::Cordoned);
-    if let Some(row) = fewest.or_else(first).and_then(|number| rows.get_mut(number)) {
+    let candidates = rows.iter().enumerate().filter(|(_, row)| can_take(row));
+    let fewest = candidates.min_by_key(|(_, row)| log_count(row)).map(|(index, _)| index);
+    let first_cordoned = || rows.iter().position(|row| row.state == LogDirState::Cordoned);
+    if let Some(row) = fewest.or_else(first_cordoned).and_then(|index| rows.get_mut(index)) {
         row.takes_next = true;
     }
 }
 
-fn problem(problem: &DirProblem) -> Finding {
-    let dir = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
+fn problem_finding(problem: &DirProblem) -> Finding {
+    let dir_finding = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
     match problem {
         DirProblem::Missing { cause } if cause.failure == Some(IoFailure::DENIED) => {
             Finding::of_error(FindingCode::Unreadable, Severity::Warning, cause).next(rights::access_advice())
@@ -368,19 +367,19 @@ fn problem(problem: &DirProblem) -> Finding {
         DirProblem::Missing { cause } => Finding::of_error(FindingCode::LogDir, Severity::Fatal, cause)
             .next("Mount or repair the volume, or remove the dir from log.dirs."),
         DirProblem::NotMounted { mount_point } => {
-            dir(Severity::Fatal, format!("{} is in /etc/fstab but is not mounted.", mount_point.display()))
+            dir_finding(Severity::Fatal, format!("{} is in /etc/fstab but is not mounted.", mount_point.display()))
                 .next(format!("mount {}", shell::quote(mount_point)))
         }
         DirProblem::Offline { since, cause } => {
             let when = since.map_or_default(|since| format!(" at {}", since.utc_text()));
             let cause = cause.as_deref().unwrap_or("it holds the locks of other log dirs but not this one");
-            dir(Severity::Loss, format!("The broker took this log dir offline{when}: {cause}"))
+            dir_finding(Severity::Loss, format!("The broker took this log dir offline{when}: {cause}"))
                 .next("Fix the cause, then restart the broker to bring the log dir back online.")
         }
         DirProblem::ReadOnly => {
             let text = "The file system is read-only. Kafka will take the log dir offline, or fail to start if it \
                         holds the metadata log.";
-            dir(Severity::Fatal, text.to_owned()).next(format!(
+            dir_finding(Severity::Fatal, text.to_owned()).next(format!(
                 "If dmesg shows disk errors, first stop the broker and copy the partitions off with {}. \
                  Then repair the file system, and mount it read-write.",
                 CommandLine::evacuate()
@@ -390,10 +389,11 @@ fn problem(problem: &DirProblem) -> Finding {
             let errors = counted(errors, "I/O error");
             let next =
                 "Replace the device. Do not start Kafka 4.x on it: an I/O error during recovery empties segments.";
-            dir(Severity::Loss, format!("The kernel reports {errors} on this device. Latest: {last}")).next(next)
+            let text = format!("The kernel reports {errors} on this device. Latest: {last}");
+            dir_finding(Severity::Loss, text).next(next)
         }
         DirProblem::Cordoned => {
-            dir(Severity::Routine, "The log dir is cordoned. Kafka places no new replicas on it.".to_owned())
+            dir_finding(Severity::Routine, "The log dir is cordoned. Kafka places no new replicas on it.".to_owned())
         }
     }
 }

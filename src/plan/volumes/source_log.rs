@@ -1,8 +1,10 @@
-//! Models one replica for the forecast of a volume's usage: its segments, and what the log cleaner does to them. A
-//! *source* is the topic that it belongs to, and the *curve* is the volume's projected usage over time.
+//! Models one replica for the forecast of a volume's usage: its segments, and what the log cleaner does to them.
+//! The forecast is a *curve*, whose *points* are the usage at future times. Sizes are in bytes, and times and ages in
+//! seconds from now. `SizeLimits` are a topic's retention and segment settings.
 //!
-//! The dirty part of a compacted log grows until the cleaner runs, and each run needs space for a copy. A run keeps the
-//! cleaned part, and adds to it the share of the dirty part that the earlier runs have kept.
+//! The cleaner runs when the dirty part of a compacted log exceeds its *dirty limit*, which follows from
+//! `min.cleanable.dirty.ratio` and `max.compaction.lag.ms`. Each run needs space for a copy. It keeps the cleaned part,
+//! and adds to it the share of the dirty part that the earlier runs have kept.
 
 use std::path::PathBuf;
 
@@ -12,7 +14,7 @@ use crate::metadata::LogConfig;
 use crate::plan::retention::kept_share::KeptShare;
 use crate::terms::Offset;
 
-/// The log that a catch-up copies is taken to have this many segments, of even ages.
+/// A replica that is still being copied is modeled as this many segments, with evenly spaced ages.
 const COPY_SEGMENTS: u32 = 32;
 /// Something holds up the cleaner if a log has been due for this many seconds.
 const CLEANER_TIMEOUT: f64 = 600.0;
@@ -21,14 +23,13 @@ const CLEANER_TIMEOUT: f64 = 600.0;
 const CLEANER_RATE: f64 = 200e6;
 /// Kafka deletes an old file in another thread, so even without a delay the file may stay this long.
 const DELETION_MS: u64 = 100;
-/// Segments differ in size by a batch or so. A dirty part within this share of its limit may or may not reach it.
-const TIE: f64 = 0.01;
-/// The copy has indexes too, and its size is an estimate.
+/// Segments differ in size by a batch or so. A dirty part within this share of the dirty limit may or may not reach it.
+const TIE_SHARE: f64 = 0.01;
+/// The cleaner's copy gets this margin, because it has indexes too, and its size is an estimate.
 const COPY_FACTOR: f64 = 1.05;
-/// Between two points of a curve, this many runs are followed one by one. The last one stands for all others.
+/// Between two points of a curve, at most this many runs are simulated. The last one does the work of all later ones.
 const MAX_RUNS: usize = 4;
 
-/// A segment on disk.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct SourceSegment {
     /// The size of the log up to the end of this segment.
@@ -37,9 +38,9 @@ pub(super) struct SourceSegment {
     pub(super) age: f64,
 }
 
-/// One replica of a source, as a projection sees it.
+/// One replica of a topic, as the forecast sees it.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Log {
+pub(super) struct ReplicaModel {
     pub(super) path: PathBuf,
     /// The space that its files take.
     pub(super) allocated: f64,
@@ -49,15 +50,16 @@ pub(super) struct Log {
     pub(super) active_age: f64,
     pub(super) age: f64,
     /// Its part of the topic's writes.
-    pub(super) share: f64,
+    pub(super) write_share: f64,
     /// Whether retention fails to delete its oldest segment although that is due.
     pub(super) is_blocked: bool,
     /// `None` if nothing shows what the cleaner keeps of it.
     pub(super) compaction: Option<CompactionSoFar>,
 }
 
-impl Log {
-    /// Returns the end of the newest segment that is clearly larger than `limits` allow a new one to become.
+impl ReplicaModel {
+    /// Returns the end of the newest segment that exceeds `segment.bytes` by a clear margin of one half. A size limit
+    /// frees such a segment late, because Kafka deletes it only once the newer ones have reached the limit.
     pub(super) fn oversized_end(&self, limits: SizeLimits) -> Option<f64> {
         let max_bytes = 1.5 * float(limits.segment_bytes);
         let starts = std::iter::once(0.0).chain(self.segments.iter().map(|segment| segment.end));
@@ -65,7 +67,9 @@ impl Log {
         oversized.map(|(segment, _)| segment.end).last()
     }
 
-    pub(super) fn of(replica: &ReplicaLoad, limits: SizeLimits, share: f64, load: &VolumeLoad) -> Self {
+    /// Models the segments on disk. A replica that is catching up or being moved (`is_copying`) gets made-up segments
+    /// of its final size instead.
+    pub(super) fn of(replica: &ReplicaLoad, limits: SizeLimits, write_share: f64, load: &VolumeLoad) -> Self {
         let mut last = SourceSegment { end: 0.0, age: f64::MAX };
         let mut segments = Vec::with_capacity(replica.segments.len());
         if !replica.is_copying() {
@@ -76,22 +80,22 @@ impl Log {
                 };
                 segments.push(last);
             }
-        } else if share > 0.0 {
+        } else if write_share > 0.0 {
             let bytes = float(replica.log_bytes() + replica.incoming);
             let span = float(limits.ms.unwrap_or(0)) / 1000.0;
             let parts = (1..=COPY_SEGMENTS).map(|number| f64::from(number) / f64::from(COPY_SEGMENTS));
             segments.extend(parts.map(|part| SourceSegment { end: bytes * part, age: span * (1.0 - part) }));
         }
         let oldest =
-            replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|segment| segment.age)).unwrap_or(0.0);
+            replica.begun_at.map(|at| age(at, load.now)).or(segments.first().map(|segment| segment.age)).unwrap_or(0.0);
         Self {
             path: replica.path.clone(),
             allocated: float(replica.bytes),
             active_age: segments.iter().rev().nth(1).map_or(oldest, |segment| segment.age),
             age: oldest,
             segments,
-            share,
-            // A segment that waits for its upload may wait for ever.
+            write_share,
+            // A segment that waits for its upload may wait for ever. `is_served` means that the broker is running.
             is_blocked: replica.is_blocked || limits.is_tiered && load.is_served && replica.is_overdue(load.now),
             compaction: None,
         }
@@ -107,35 +111,37 @@ impl Log {
         downtime: f64,
     ) {
         let last_cleaned = replica.cleaned_segments().checked_sub(1).and_then(|index| self.segments.get(index));
-        let Some(progress) = replica.cleaned else { return };
+        let Some(progress) = replica.cleaner_progress else { return };
+        // Before the first run, only a sample of the keys (`is_confirmed`) shows what the cleaner will keep.
         if replica.is_copying() || last_cleaned.is_none() && !progress.kept.is_confirmed {
             return;
         }
         // The first record of each key stays like a cleaned one.
         let cleaned_bytes = last_cleaned.map_or(0.0, |segment| segment.end) + float(progress.kept.key_set_bytes);
         let cleaned_bytes = cleaned_bytes.min(self.bytes());
-        let copied = float(replica.returning);
+        // `self_freeing` counts the deleted and temporary files, which are taken for those of a run under way.
+        let copied = float(replica.self_freeing);
         let compaction = CompactionSoFar { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
         // The cleaner is overdue if the segments that it has long had time for would alone make the log due.
-        let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
+        let max_wait = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
         let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
-        let waited =
-            closed.iter().rfind(|segment| segment.age > waiting).map_or(0.0, |segment| segment.end - cleaned_bytes);
-        let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
-        runs.ends.closed = waited;
-        let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;
+        let long_dirty =
+            closed.iter().rfind(|segment| segment.age > max_wait).map_or(0.0, |segment| segment.end - cleaned_bytes);
+        let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.write_share * bytes_per_s);
+        runs.ends.closed = long_dirty;
+        let is_overdue = long_dirty > 0.0 && runs.next_end() <= long_dirty && copied == 0.0;
         self.compaction = Some(CompactionSoFar { is_overdue, ..compaction });
     }
 
     /// Returns what to expect of the cleaner. For a warning (`Proved`), it keeps only the share that its history shows.
     /// For a statement that the space is enough (`Sustained`), it keeps the most that it may.
-    pub(super) fn cleaning(&self, reach: RateReach) -> Cleaning {
+    pub(super) fn cleaner_outlook(&self, reach: RateReach) -> CleanerOutlook {
         let on_schedule = self.compaction.filter(|compaction| !compaction.is_overdue);
         let kept = match reach {
             RateReach::Proved => self.compaction.map_or(0.0, |compaction| compaction.kept.lasting),
             RateReach::Sustained => on_schedule.map_or(1.0, |compaction| compaction.kept.at_most),
         };
-        Cleaning { kept, on_schedule }
+        CleanerOutlook { kept, on_schedule }
     }
 
     /// Sets up the simulation of the cleaner's future runs, each of which keeps the share `kept` of the dirty bytes.
@@ -148,7 +154,7 @@ impl Log {
     ) -> CleanerRuns {
         let end = self.bytes() - compaction.cleaned_bytes;
         // Only a write rolls a segment.
-        let (until_roll, size) = if bytes_per_s > 0.0 { self.rolls(limits, bytes_per_s) } else { (1.0, 1.0) };
+        let (until_roll, size) = if bytes_per_s > 0.0 { self.roll_sizes(limits, bytes_per_s) } else { (1.0, 1.0) };
         CleanerRuns {
             settings: limits.cleaner,
             segment_bytes: limits.segment_bytes,
@@ -162,19 +168,19 @@ impl Log {
         }
     }
 
-    /// Adds the cleaner's `runs` to `effects`. Retention changes when the later ones come, so with it only the copy of
-    /// the next run counts.
+    /// Adds the cleaner's `runs` to `effects`. If the topic also has retention, its deletions shift the later runs, so
+    /// only the space for the next run's copy is added.
     pub(super) fn add_runs(
         &self,
         mut runs: CleanerRuns,
         has_retention: bool,
-        moments: &[Moment],
+        moments: &[RetentionProgress],
         effects: &mut LogEffects,
     ) {
         let end = runs.ends.now;
-        let position = |written: f64| if written < 0.0 { f64::MIN } else { end + self.share * written };
+        let position = |written: f64| if written < 0.0 { f64::MIN } else { end + self.write_share * written };
         for ((moment, deleted), peak) in moments.iter().zip(&mut effects.deleted).zip(&mut effects.peaks) {
-            let cleaned = runs.advance(position(moment.settled), position(moment.written));
+            let cleaned = runs.advance(position(moment.before_delete_delay), position(moment.written));
             if !has_retention {
                 *deleted += cleaned.removed;
                 *peak = peak.max(cleaned.peak);
@@ -188,7 +194,7 @@ impl Log {
     }
 
     /// Returns the bytes until the active segment is rolled, and the size of the later segments.
-    pub(super) fn rolls(&self, limits: SizeLimits, bytes_per_s: f64) -> (f64, f64) {
+    pub(super) fn roll_sizes(&self, limits: SizeLimits, bytes_per_s: f64) -> (f64, f64) {
         let roll_bytes = float(limits.segment_bytes);
         let roll_time = float(limits.segment_ms) / 1000.0;
         let until_roll = (roll_bytes - self.active_bytes()).min(bytes_per_s * (roll_time - self.active_age)).max(0.0);
@@ -215,19 +221,19 @@ pub(super) struct CompactionSoFar {
     pub(super) is_overdue: bool,
 }
 
-/// The bytes that a topic writes from now until `time`, as far as each limit can have acted on them by then. The size
-/// limit has seen `checked` of them, and the time limit has deleted `expired`. `f64::MIN` stands for none.
+/// How much a topic writes from now until `time`, and how much of that retention has handled. `f64::MIN` means none.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Moment {
+pub(super) struct RetentionProgress {
     pub(super) time: f64,
+    /// The new bytes that the check of `retention.bytes` has counted, and those that `retention.ms` has deleted.
     pub(super) checked: f64,
     pub(super) expired: f64,
     /// All writes until this time, and those until one `file.delete.delay.ms` before it. Only the cleaner needs them.
     pub(super) written: f64,
-    pub(super) settled: f64,
+    pub(super) before_delete_delay: f64,
 }
 
-/// What Kafka does to the logs of a source, at each time of a curve.
+/// What Kafka does to the logs of a topic, at each point of a curve.
 pub(super) struct LogEffects {
     /// The bytes that are deleted since the time before.
     pub(super) deleted: Vec<f64>,
@@ -243,7 +249,7 @@ impl LogEffects {
 
 /// What a curve expects of the cleaner for one log.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Cleaning {
+pub(super) struct CleanerOutlook {
     /// The share of the new writes that stays.
     pub(super) kept: f64,
     /// The state from which its runs follow. `None` if nothing says when they come, or what they free.
@@ -316,8 +322,7 @@ pub(super) struct SegmentEnds {
 }
 
 impl SegmentEnds {
-    /// Returns the first end after `position`.
-    fn after(self, position: f64) -> f64 {
+    fn first_after(self, position: f64) -> f64 {
         if position < self.closed {
             return self.closed;
         }
@@ -328,7 +333,7 @@ impl SegmentEnds {
     }
 
     /// Returns the last end up to `position`, which must not be before the first one.
-    fn until(self, position: f64) -> f64 {
+    fn last_until(self, position: f64) -> f64 {
         if position < self.active {
             return self.closed;
         }
@@ -338,7 +343,7 @@ impl SegmentEnds {
 
 /// The effect of the cleaner at one point of a curve.
 #[derive(Debug, Clone, Copy, Default)]
-struct Cleaned {
+struct CleanerStep {
     /// The bytes that it has removed since the point before.
     removed: f64,
     /// How far a run since then has taken the log above its size at this point.
@@ -364,23 +369,24 @@ pub(super) struct CleanerRuns {
 }
 
 impl CleanerRuns {
-    /// Returns the position up to which the next run compacts.
+    /// Returns the position up to which the next run compacts. A segment that is not closed yet triggers the run only
+    /// if it exceeds the dirty limit by `TIE_SHARE`.
     fn next_end(&self) -> f64 {
-        let next = self.end_after(1.0);
-        if next <= self.ends.closed { next } else { self.end_after(1.0 + TIE) }
+        let next = self.first_end_above(1.0);
+        if next <= self.ends.closed { next } else { self.first_end_above(1.0 + TIE_SHARE) }
     }
 
-    /// Returns the first segment end at which the dirty part exceeds this `share` of its limit.
-    fn end_after(&self, share: f64) -> f64 {
+    /// Returns the first segment end at which the dirty part exceeds `share` times the dirty limit.
+    fn first_end_above(&self, share: f64) -> f64 {
         let ratio = self.settings.min_dirty_ratio;
         let by_ratio = if ratio < 1.0 { self.cleaned_bytes * ratio / (1.0 - ratio) } else { f64::MAX };
         let by_lag = if self.bytes_per_s > 0.0 { self.written_in(self.settings.max_lag_ms) } else { f64::MAX };
         // The half byte keeps a rounding error from finding the last run's end again.
-        self.ends.after(self.cleaned_until + share * by_ratio.min(by_lag) + 0.5)
+        self.ends.first_after(self.cleaned_until + share * by_ratio.min(by_lag) + 0.5)
     }
 
     /// Returns the newest bytes, which `min.compaction.lag.ms` protects.
-    fn protected(&self) -> f64 {
+    fn protected_bytes(&self) -> f64 {
         self.written_in(self.settings.min_lag_ms)
     }
 
@@ -389,42 +395,42 @@ impl CleanerRuns {
     }
 
     /// Simulates the runs until the log has grown to the position `end`. A run that began before the log reached
-    /// `settled` is over, and its old files are gone. A later one only takes space for its copy.
-    fn advance(&mut self, settled: f64, end: f64) -> Cleaned {
-        let protected = self.protected();
-        let mut cleaned = Cleaned::default();
+    /// `settled_end` is over, and its old files are gone. A later one only takes space for its copy.
+    fn advance(&mut self, settled_end: f64, end: f64) -> CleanerStep {
+        let protected = self.protected_bytes();
+        let mut step = CleanerStep::default();
         for number in 1..=MAX_RUNS {
             let next = self.next_end();
-            if next + protected > settled {
+            if next + protected > settled_end {
                 break;
             }
-            let until = if number == MAX_RUNS { self.ends.until(settled - protected).max(next) } else { next };
+            let until = if number == MAX_RUNS { self.ends.last_until(settled_end - protected).max(next) } else { next };
             let removed = (until - self.cleaned_until) * (1.0 - self.kept);
-            // Only the last run counts, because the log and its copy are then at their largest.
-            let dirty = (next - self.cleaned_until) * (1.0 - self.kept);
-            let written_since = settled - (until + protected).max(self.ends.now);
-            cleaned.peak = (self.copy_until(next) + dirty - written_since).max(0.0);
-            cleaned.removed += removed;
+            // Only the last run's peak counts, because the log and its copy are then at their largest. The peak is
+            // relative to the final size: the run has its copy and what it will discard, but not the later writes.
+            let discarded = (next - self.cleaned_until) * (1.0 - self.kept);
+            let written_since = settled_end - (until + protected).max(self.ends.now);
+            step.peak = (self.copy_space(next) + discarded - written_since).max(0.0);
+            step.removed += removed;
             self.cleaned_bytes += (until - self.cleaned_until) * self.kept;
             self.cleaned_until = until;
             self.copied = 0.0;
         }
         let next = self.next_end();
         if next + protected <= end {
-            cleaned.peak = cleaned.peak.max(self.copy_until(next));
+            step.peak = step.peak.max(self.copy_space(next));
         }
         // With only new keys, the dirty part reaches the size of the cleaned one at the end of a segment. The run then
         // comes at that end or at the next, so the copy must fit at both.
-        let early = self.end_after(1.0 - TIE);
+        let early = self.first_end_above(1.0 - TIE_SHARE);
         if early > self.ends.closed && early < next && (self.reached..=end).contains(&(early + protected)) {
-            cleaned.peak = cleaned.peak.max(self.copy_until(early) - (end - protected - early));
+            step.peak = step.peak.max(self.copy_space(early) - (end - protected - early));
         }
         self.reached = end;
-        cleaned
+        step
     }
 
-    /// Returns the space that the run up to `position` needs.
-    fn copy_until(&self, position: f64) -> f64 {
+    fn copy_space(&self, position: f64) -> f64 {
         let kept = self.cleaned_bytes + (position - self.cleaned_until) * self.kept;
         (COPY_FACTOR * self.settings.copy_bytes(kept, self.segment_bytes) - self.copied).max(0.0)
     }

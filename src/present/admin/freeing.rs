@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 
 use crate::plan::{AdminChange, BrokerResult, FreeingProgress, NothingFreed};
 use crate::present::text::{bytes, clock, duration, plural};
-use crate::present::volumes::known;
+use crate::present::volumes::bytes_or_unknown;
 use crate::terms::Timestamp;
 
 const NEXT_CHECK: &str = "each broker's next retention check";
@@ -19,17 +19,15 @@ pub struct Freeing {
     /// The hash of the plan that made the change.
     pub hash: String,
     pub plan: Arc<AdminChange>,
-    /// The results of the apply.
-    pub(crate) done: Vec<super::ResultLine>,
-    /// The space that the brokers have freed.
-    pub so_far: FreeingProgress,
+    pub(crate) apply_results: Vec<super::ResultLine>,
+    pub progress: FreeingProgress,
     /// Why the other segments remain; `None` until the deletion has finished.
-    pub stays: Option<Vec<String>>,
+    pub remain_reasons: Option<Vec<String>>,
 }
 
 impl Freeing {
-    pub(crate) fn is_of(&self, topic: &str) -> bool {
-        self.plan.frees().is_some_and(|(of, _)| of == topic)
+    pub(crate) fn frees_topic(&self, topic: &str) -> bool {
+        self.plan.shrunk_logs().is_some_and(|(freed_topic, _)| freed_topic == topic)
     }
 }
 
@@ -57,23 +55,23 @@ pub(crate) fn broker_line(result: &BrokerResult) -> String {
     let records = result.records.filter(|count| *count > 0);
     let records = records.map_or_default(|count| format!(", {} deleted", plural(count, "record", "records")));
     let remark = broker_remark(result).map_or_default(|remark| format!("; {remark}"));
-    format!("broker {}: {}{records}{remark}", result.broker, known(result.freed))
+    format!("broker {}: {}{records}{remark}", result.broker, bytes_or_unknown(result.freed))
 }
 
+/// Returns the dashboard's message about what the brokers have freed, and what is still to come.
 pub(crate) fn freed_summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestamp) -> String {
-    let so_far = &freeing.so_far;
-    let freed = brokers.iter().map(|of| format!("{} on broker {}", known(of.freed), of.broker));
+    let so_far = &freeing.progress;
+    let freed = brokers.iter().map(|result| format!("{} on broker {}", bytes_or_unknown(result.freed), result.broker));
     let freed = freed.collect::<Vec<_>>().join(", ");
     let expected = so_far.promised.map_or_default(|promised| format!(" (expected at most {} each)", bytes(promised)));
     let pending = brokers.iter().filter(|result| result.pending.is_some());
-    let last = pending.max_by_key(|result| result.pending.map(|pending| pending.until));
-    let status = match (last.and_then(|result| Some((result.broker, broker_remark(result)?))), &freeing.stays) {
-        (Some((broker, remark)), _) => format!("On broker {broker}, {remark}"),
-        (None, Some(_)) => "Deletion has finished".to_owned(),
-        (None, None) => format!("Waiting: {}", wait_text(so_far, freeing.plan.act.cleaner_wait_ms().is_some(), now)),
+    let slowest = pending.max_by_key(|result| result.pending.map(|pending| pending.until));
+    let status = match slowest {
+        Some(result) if let Some(remark) = broker_remark(result) => format!("On broker {}, {remark}", result.broker),
+        _ if freeing.remain_reasons.is_some() => "Deletion has finished".to_owned(),
+        _ => format!("Waiting: {}", wait_text(so_far, freeing.plan.act.cleaner_wait_ms().is_some(), now)),
     };
-    let object = freeing.plan.object();
-    format!("Freed from {object}: {freed}{expected}. {status}. Type :freed for details.")
+    format!("Freed from {}: {freed}{expected}. {status}. Type :freed for details.", freeing.plan.object_name())
 }
 
 /// Returns when the brokers apply a changed retention config.

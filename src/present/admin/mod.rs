@@ -2,9 +2,14 @@
 //! risk: A loses no data, C deletes valid records, and B is in between, as for a quota on all clients.
 //!
 //! It describes a plan, its risks and its result, a topic's retention config, and the levels of producer quotas.
+//! A plan's `restores` is set if it reverses an earlier plan. A changed key has the topic's own old value in `before`,
+//! and the value that was in effect, which may be inherited, in `in_force`. `unasked` and `unread` say why a check
+//! failed.
 
 pub(crate) mod freeing;
 pub(crate) mod review;
+
+use std::collections::BTreeSet;
 
 use jiff::tz::TimeZone;
 
@@ -28,35 +33,35 @@ pub(super) const LOSES_RECORDS: &str = "Class C: valid records are lost.";
 
 /// The command line lists this many groups or mirrored partitions and counts the rest.
 const MAX_RISKS: usize = 8;
-/// The command line lists this many offset changes and counts the rest.
-const MAX_OFFSET_CHANGES: usize = 24;
+/// The command line lists this many offset changes or moves and counts the rest.
+const MAX_CHANGES: usize = 24;
 
-fn not_checked(reasons: &[String]) -> Vec<String> {
+fn not_checked_texts(reasons: &[String]) -> Vec<String> {
     reasons.iter().map(|why| format!("Not checked: {why}")).collect()
 }
 
 /// Lists the mirrors that may not have copied the deleted records.
 fn mirror_risks(mirrors: &AdminMirrors) -> Vec<String> {
-    [mirrors_below(mirrors), not_checked(&mirrors.unread)].concat()
+    [lagging_mirrors(mirrors), not_checked_texts(&mirrors.unread)].concat()
 }
 
 /// Describes each MirrorMaker 2 target that may not have copied the records yet which the plan deletes.
-fn mirrors_below(mirrors: &AdminMirrors) -> Vec<String> {
-    let mirrors = mirrors.below.iter().map(|below| {
-        let mirror = &below.mirror;
-        let partition = &below.partition;
-        let copied = below.copied.map_or_else(
+fn lagging_mirrors(mirrors: &AdminMirrors) -> Vec<String> {
+    let texts = mirrors.below.iter().map(|lagging| {
+        let partition = &lagging.partition;
+        let copied = lagging.copied.map_or_else(
             || format!("is not known to have any of {partition}"),
             |copied| format!("has {partition} up to offset {}", offset(copied)),
         );
-        let last_sync = below.last_sync.map(|at| format!("{} UTC", date_time(at, &TimeZone::UTC)));
+        let last_sync = lagging.last_sync.map(|at| format!("{} UTC", date_time(at, &TimeZone::UTC)));
         format!(
-            "cluster {mirror} {copied}, so it may miss {} (last offset sync: {})",
-            plural(below.uncopied, "offset", "offsets"),
+            "cluster {} {copied}, so it may miss {} (last offset sync: {})",
+            lagging.mirror,
+            plural(lagging.uncopied, "offset", "offsets"),
             last_sync.as_deref().unwrap_or("unknown")
         )
     });
-    mirrors.collect()
+    texts.collect()
 }
 
 /// Lists the committed offsets that a failover sets.
@@ -72,7 +77,7 @@ fn offset_changes(plan: &AdminChange) -> Vec<String> {
     changes.collect()
 }
 
-pub(crate) fn moves(plan: &AdminChange) -> Vec<String> {
+pub(crate) fn move_texts(plan: &AdminChange) -> Vec<String> {
     let AdminAction::Balance(planned) = &plan.act else {
         return Vec::new();
     };
@@ -97,12 +102,11 @@ fn deletion_notes(plan: &AdminChange) -> Vec<String> {
     whole_segments.into_iter().chain(delay).map(str::to_owned).collect()
 }
 
-/// Returns the side effects of a plan.
 fn warnings(plan: &AdminChange) -> Vec<String> {
     let recreated = plan
         .made_anew
         .then_some("The topic was deleted and created again. The saved values belong to the earlier topic.");
-    let of_action = match &plan.act {
+    let action_warning = match &plan.act {
         AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } => Some(
             "It slows the producers of every topic, on each broker separately. --client-id limits one client only.",
         ),
@@ -115,13 +119,13 @@ fn warnings(plan: &AdminChange) -> Vec<String> {
         _ => None,
     };
     let is_restore = plan.restores.is_some() && plan.topic().is_some();
-    let own = [is_restore.then_some(NOT_RESTORED), recreated, of_action];
-    let own = own.into_iter().flatten().map(str::to_owned);
+    let fixed_texts = [is_restore.then_some(NOT_RESTORED), recreated, action_warning];
+    let fixed_texts = fixed_texts.into_iter().flatten().map(str::to_owned);
     let rate_limit = match &plan.act {
         AdminAction::Balance(planned) => rate_limit_notes(planned),
         _ => Vec::new(),
     };
-    plan.notes.iter().cloned().chain(own).chain(rate_limit).collect()
+    plan.notes.iter().cloned().chain(fixed_texts).chain(rate_limit).collect()
 }
 
 /// Returns the command that shows which segments the new limits of `plan` delete.
@@ -149,7 +153,7 @@ fn risk_label(plan: &AdminChange) -> Option<&'static str> {
 }
 
 /// Returns the command that plans to restore the values that `plan` has replaced, if its kind has one.
-pub(crate) fn restoring(plan: &AdminChange) -> Option<CommandLine> {
+pub(crate) fn restore_command(plan: &AdminChange) -> Option<CommandLine> {
     match &plan.act {
         AdminAction::GroupPositions(positions) => {
             Some(CommandLine::mirror_failover().flow(&positions.flow).restore().cluster(&positions.target).build())
@@ -159,37 +163,34 @@ pub(crate) fn restoring(plan: &AdminChange) -> Option<CommandLine> {
 }
 
 /// Returns the restore command, but only if `plan` has saved the values that it replaced.
-pub(crate) fn restoring_saved(plan: &AdminChange) -> Option<CommandLine> {
-    if plan.can_be_restored() { restoring(plan) } else { None }
+pub(crate) fn restore_command_if_saved(plan: &AdminChange) -> Option<CommandLine> {
+    if plan.can_be_restored() { restore_command(plan) } else { None }
 }
 
-/// Returns which brokers confirm a change, and which do not.
-pub(crate) fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
-    let brokers = |ids: &[i32]| super::leaders::brokers(std::collections::BTreeSet::from_iter(ids.iter().copied()));
-    let has = (!has.is_empty()).then(|| format!("in effect, read back from {}", brokers(has)));
-    let has_not = (!has_not.is_empty()).then(|| format!("NOT read back from {}", brokers(has_not)));
-    has.into_iter().chain(has_not).collect()
+/// Names the brokers that confirm a change when krescue reads it back, and those that do not.
+pub(crate) fn read_back_texts(confirming: &[i32], others: &[i32]) -> Vec<String> {
+    let brokers = |ids: &[i32]| super::leaders::brokers_text(BTreeSet::from_iter(ids.iter().copied()));
+    let confirming = (!confirming.is_empty()).then(|| format!("in effect, read back from {}", brokers(confirming)));
+    let others = (!others.is_empty()).then(|| format!("NOT read back from {}", brokers(others)));
+    confirming.into_iter().chain(others).collect()
 }
 
 /// The kind of a line in the result of an applied plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OutcomeKind {
-    /// What the plan has changed.
-    Act,
-    /// An immediate result.
+    Change,
     Done,
     /// The freed space, or the time until it is freed.
     Freed,
-    /// The line explains why segments remain.
-    Stays,
-    Next,
+    Remains,
+    /// The command that restores the old values.
+    Restore,
 }
 
 /// One phrase that the apply of a plan has reported, such as which brokers confirm the change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ResultLine {
     Done(String),
-    /// The time until the brokers' next retention check.
     NextCheck(String),
 }
 
@@ -209,43 +210,43 @@ pub(crate) fn result_lines(
     now: Timestamp,
 ) -> Vec<(OutcomeKind, &'static str, String)> {
     let mut lines = vec![
-        (OutcomeKind::Act, "Changed", plan.description()),
-        (OutcomeKind::Act, "Records", account::result_text(loss)),
+        (OutcomeKind::Change, "Changed", plan.description()),
+        (OutcomeKind::Change, "Records", account::result_text(loss)),
     ];
-    let offline = account::offline_lines(loss).into_iter();
-    lines.extend(offline.map(|line| (OutcomeKind::Stays, line.label, line.text)));
+    lines.extend(
+        account::offline_replica_lines(loss).into_iter().map(|line| (OutcomeKind::Remains, line.label, line.text)),
+    );
     // With `freeing`, the "Waiting" line below counts down to the retention check, so drop the fixed `NextCheck` line.
     let is_current = |line: &&ResultLine| freeing.is_none() || !matches!(line, ResultLine::NextCheck(_));
-    let done = done.iter().filter(is_current);
-    lines.extend(done.map(|line| (OutcomeKind::Done, "Done", line.text().to_owned())));
+    lines.extend(done.iter().filter(is_current).map(|line| (OutcomeKind::Done, "Done", line.text().to_owned())));
     if let Some((freeing, brokers)) = freeing {
-        let so_far = &freeing.so_far;
-        if freeing.stays.is_none() {
-            let text = wait_text(so_far, plan.act.cleaner_wait_ms().is_some(), now);
+        if freeing.remain_reasons.is_none() {
+            let text = wait_text(&freeing.progress, plan.act.cleaner_wait_ms().is_some(), now);
             lines.push((OutcomeKind::Freed, "Waiting", text));
         }
         let freed = brokers.iter().map(freeing::broker_line);
         lines.extend(freed.map(|text| (OutcomeKind::Freed, "Freed", text)));
-        let stays = freeing.stays.iter().flatten();
-        lines.extend(stays.map(|text| (OutcomeKind::Stays, "Remains", text.clone())));
+        lines.extend(
+            freeing.remain_reasons.iter().flatten().map(|text| (OutcomeKind::Remains, "Remains", text.clone())),
+        );
     }
-    if let Some(restore) = restoring_saved(plan) {
-        lines.push((OutcomeKind::Next, "Restore", restore.apply().to_string()));
+    if let Some(restore) = restore_command_if_saved(plan) {
+        lines.push((OutcomeKind::Restore, "Restore", restore.apply().to_string()));
     }
     lines
 }
 
 /// Returns the reminder of a temporary change that is still in effect.
-pub(crate) fn reminder(plan: &AdminChange, since: Timestamp, now: Timestamp) -> String {
+pub(crate) fn reminder_text(plan: &AdminChange, since: Timestamp, now: Timestamp) -> String {
+    // A size limit protects the disk, so the reminder suggests keeping it.
     let (verb, command) = match plan.keep_request() {
         Some(keep) if plan.limits_size() => ("keep it", Some(keep.command_line())),
-        _ => ("restore", restoring(plan)),
+        _ => ("restore", restore_command(plan)),
     };
-    let step = command.map_or_default(|command| format!(" To {verb}: {}", command.apply()));
-    format!("Temporary change, set {}: {}.{step}", age(since, now), readable_description(plan))
+    let advice = command.map_or_default(|command| format!(" To {verb}: {}", command.apply()));
+    format!("Temporary change, set {}: {}.{advice}", age(since, now), readable_description(plan))
 }
 
-/// Returns what a plan does, as one sentence.
 fn plan_title(plan: &AdminChange) -> String {
     match &plan.act {
         AdminAction::TopicConfigs { topic, .. } if plan.restores.is_some() => {
@@ -271,7 +272,7 @@ fn plan_title(plan: &AdminChange) -> String {
 /// Returns the values that a plan changes, with their current and their new value.
 pub(crate) fn changed_values(plan: &AdminChange) -> Vec<String> {
     match &plan.act {
-        AdminAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
+        AdminAction::TopicConfigs { changes, .. } => changes.iter().map(key_change_text).collect(),
         AdminAction::DeleteRecords { before, log_start, .. } => {
             vec![format!("log start offset: {} → {}", offset(*log_start), offset(*before.max(log_start)))]
         }
@@ -309,7 +310,7 @@ pub(crate) fn readable_description(plan: &AdminChange) -> String {
     }
 }
 
-fn config_change(change: &KeyChange) -> String {
+fn key_change_text(change: &KeyChange) -> String {
     let key = &change.key;
     let text = |value: &str| value_text(key, value);
     let old = match (&change.before, &change.in_force) {
@@ -333,13 +334,15 @@ pub(crate) fn inherited_text(key: &str, value: &str) -> String {
 
 /// Returns a time or size config in readable units, or `None` if the key has no unit or the number is readable already.
 fn readable_value(key: &str, value: &str) -> Option<String> {
+    const DAY_MS: u64 = 86_400_000;
     let (name, unit) = key.rsplit_once('.')?;
     let Ok(number) = u64::try_from(value.trim().parse::<i64>().ok()?) else {
+        // A negative value means "unlimited" only for `retention.ms` and `retention.bytes`.
         return (name == "retention").then(|| "unlimited".to_owned());
     };
     match unit {
         _ if number == i64::MAX.unsigned_abs() => Some("unlimited".to_owned()),
-        "ms" if number > 0 && number.is_multiple_of(86_400_000) => Some(plural(number / 86_400_000, "day", "days")),
+        "ms" if number > 0 && number.is_multiple_of(DAY_MS) => Some(plural(number / DAY_MS, "day", "days")),
         "ms" if number >= 1000 => Some(duration(number / 1000)),
         "bytes" if number >= 1024 => Some(bytes(number)),
         _ => None,
@@ -347,14 +350,14 @@ fn readable_value(key: &str, value: &str) -> Option<String> {
 }
 
 /// Returns the risks and the notes of a plan, each with a label. Long lists are cut short.
-fn plan_effects(plan: &AdminChange) -> Vec<(&'static str, String)> {
+fn risks_and_notes(plan: &AdminChange) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     for (label, mut texts, limit) in [
-        ("Groups", not_checked(&plan.groups_unasked), MAX_RISKS),
-        ("Mirror", mirrors_below(&plan.mirrors), MAX_RISKS),
-        ("Mirror", not_checked(&plan.mirrors.unread), usize::MAX),
-        ("Offset", offset_changes(plan), MAX_OFFSET_CHANGES),
-        ("Move", moves(plan), MAX_OFFSET_CHANGES),
+        ("Groups", not_checked_texts(&plan.groups_unasked), MAX_RISKS),
+        ("Mirror", lagging_mirrors(&plan.mirrors), MAX_RISKS),
+        ("Mirror", not_checked_texts(&plan.mirrors.unread), usize::MAX),
+        ("Offset", offset_changes(plan), MAX_CHANGES),
+        ("Move", move_texts(plan), MAX_CHANGES),
         ("Note", notes(plan), usize::MAX),
     ] {
         if texts.len() > limit {
@@ -380,13 +383,12 @@ pub(crate) fn kafka_instructions(plan: &AdminChange, options: &str) -> (String, 
     (AdminChange::kafka_move_command(options), Some(input))
 }
 
-/// A topic config that is in effect.
 pub(crate) struct TopicConfigValue {
     pub(crate) key: &'static str,
     pub(crate) value: String,
     /// Where the value is set, spelled as in the JSON output.
     pub(crate) source: &'static str,
-    /// The same for a table.
+    /// Where the value is set, spelled for a table.
     pub(crate) source_label: &'static str,
 }
 
@@ -442,10 +444,10 @@ pub(crate) fn other_quotas_text(
     client_id: Option<&str>,
     limit: Option<u64>,
 ) -> Option<String> {
-    let others = quotas.applying(client_id).into_iter().filter(|quota| Some(quota.1) != limit);
-    let others: std::collections::BTreeSet<_> = others.map(|(level, other)| (other, level)).collect();
+    let others = quotas.effective_quotas(client_id).into_iter().filter(|(_, other)| Some(*other) != limit);
+    let others: BTreeSet<_> = others.map(|(level, other)| (other, level)).collect();
     let names: Vec<_> =
-        others.iter().rev().map(|quota| format!("{} ({})", quota_level_text(quota.1), rate(quota.0))).collect();
+        others.iter().rev().map(|(other, level)| format!("{} ({})", quota_level_text(level), rate(*other))).collect();
     let verb = if limit.is_some() { "overrides it for" } else { "still limits" };
     (!names.is_empty()).then(|| format!("another quota {verb} {}", topic_list(names.iter().map(String::as_str))))
 }
@@ -461,7 +463,7 @@ pub(crate) fn quota_doubt_text(enforcer: &QuotaEnforcer) -> Option<String> {
     }
 }
 
-/// Returns the result of a change. `quotas` are those afterwards, if they could be read.
+/// Returns the result of a change to a producer quota. `quotas` are those afterwards, if they could be read.
 pub(crate) fn quota_result_text(
     quotas: Option<&ProducerQuotas>,
     enforcer: &QuotaEnforcer,
@@ -472,12 +474,13 @@ pub(crate) fn quota_result_text(
         Some(quotas) => other_quotas_text(quotas, client_id, limit),
         None => Some("it is unknown whether another quota applies".to_owned()),
     };
-    let doubts: Vec<String> = limit.and(quota_doubt_text(enforcer)).into_iter().chain(others).collect();
-    match (limit, doubts.is_empty()) {
-        (Some(_), true) => "the brokers now enforce the quota".to_owned(),
-        (Some(_), false) => format!("the quota is set, but {}", doubts.join(", and ")),
-        (None, true) => "the quota is removed".to_owned(),
-        (None, false) => format!("the quota is removed, but {}", doubts.join(", and ")),
+    let enforcer_doubt = if limit.is_some() { quota_doubt_text(enforcer) } else { None };
+    let doubts: Vec<String> = enforcer_doubt.into_iter().chain(others).collect();
+    match limit {
+        Some(_) if doubts.is_empty() => "the brokers now enforce the quota".to_owned(),
+        Some(_) => format!("the quota is set, but {}", doubts.join(", and ")),
+        None if doubts.is_empty() => "the quota is removed".to_owned(),
+        None => format!("the quota is removed, but {}", doubts.join(", and ")),
     }
 }
 

@@ -2,7 +2,7 @@
 //! what it deletes, which an undo needs.
 
 use crate::plan::cleanup::{BackupChoice, BackupObstacle, BackupSize, CleanupBackup};
-use crate::present::offline::review::backup_time;
+use crate::present::offline::review::backup_time_text;
 use crate::present::plan_line::Tone;
 
 const KEEP: &str = "keep a copy";
@@ -21,13 +21,13 @@ impl BackupField {
         Self { value, note: note.into(), tone }
     }
 
-    /// Returns the field for the deletion of segments. `copies` is the operator's choice. `room` has the size of the
-    /// backup and the free space in the quarantine, the directory that holds backups.
-    pub(crate) fn of(copies: BackupChoice, room: BackupSize) -> Self {
-        match (copies, room.fits()) {
+    /// Returns the field for the deletion of segments. `size` has the size of the backup and the free space in the
+    /// quarantine, the directory that holds backups.
+    pub(crate) fn of_deletion(choice: BackupChoice, size: BackupSize) -> Self {
+        match (choice, size.fits()) {
             // The size of the copy is 0 until a plan has been made, so only then can its time be shown.
-            (BackupChoice::Kept, true) if room.bytes > 0 => {
-                Self::new(KEEP, Tone::Plain, format!("Copying takes about {}.", backup_time(room.bytes)))
+            (BackupChoice::Kept, true) if size.bytes > 0 => {
+                Self::new(KEEP, Tone::Plain, format!("Copying takes about {}.", backup_time_text(size.bytes)))
             }
             (BackupChoice::Kept, true) => Self::new(KEEP, Tone::Plain, "for an undo, if it fits"),
             (BackupChoice::Kept, false) => Self::new(KEEP, Tone::Warn, "needs --quarantine DIR on another volume"),
@@ -38,21 +38,21 @@ impl BackupField {
 
     /// Returns the field for the selected rows of the form. `selected` is their need for a backup, or `None` without
     /// rows.
-    pub(crate) fn of_selection(copies: BackupChoice, room: BackupSize, selected: Option<CleanupBackup>) -> Self {
-        match (copies, selected) {
-            (BackupChoice::None, Some(backup)) if !backup.is_needed => {
+    pub(crate) fn of_selection(choice: BackupChoice, size: BackupSize, selected: Option<CleanupBackup>) -> Self {
+        match (choice, selected) {
+            // `needs_waiver` means that the operator must explicitly give up the backup.
+            (BackupChoice::None, Some(backup)) if !backup.needs_waiver => {
                 Self::new(NOT_NEEDED, Tone::Plain, "Stale files are deleted without a copy.")
             }
             (BackupChoice::Kept, None) => Self::new(KEEP, Tone::Plain, ""),
             (BackupChoice::Kept, Some(backup)) if backup.has_no_undo => {
-                let value = if backup.is_needed { KEEP } else { NOT_NEEDED };
+                let value = if backup.needs_waiver { KEEP } else { NOT_NEEDED };
                 Self::new(value, Tone::Plain, "A move or a compaction cannot be undone.")
             }
-            _ => Self::of(copies, room),
+            _ => Self::of_deletion(choice, size),
         }
     }
 
-    /// Returns the field for a change to the running cluster.
     pub(crate) fn of_admin_change() -> Self {
         Self::new("none", Tone::Plain, "Kafka makes this change itself.")
     }

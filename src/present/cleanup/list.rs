@@ -15,18 +15,14 @@ use crate::plan::cleanup::{
     groups_text,
 };
 use crate::plan::retention::is_internal;
-use crate::plan::volumes::{Fit, FitTopic, ProtectionReason, SizeLimit};
+use crate::plan::volumes::{FitTopic, ProtectionReason, SizeLimit, TimeLimitFit};
 use crate::present::command_line::short_hash;
 use crate::present::text::{self, age, bytes, duration, plural};
 use crate::present::volumes::rough_duration;
 use crate::terms::{CommandLine, Order, Timestamp, shell};
 
-/// Up to this many brokers are named.
-const MAX_BROKERS: usize = 3;
+const MAX_NAMES: usize = 3;
 
-const MAX_TOPICS: usize = 3;
-
-/// Returns the kind of a remedy, as JSON names it.
 pub(crate) fn remedy_kind(remedy: &Remedy) -> &'static str {
     match &remedy.action {
         RemedyAction::Delete(deletion) => match deletion.cost {
@@ -54,12 +50,14 @@ pub(crate) fn remedy_kind(remedy: &Remedy) -> &'static str {
 /// Returns what a remedy costs in few enough words for a column, and how serious that is.
 pub(crate) fn remedy_risk(remedy: &Remedy) -> (&'static str, Class) {
     const SAME_AS_KAFKA: (&str, Class) = ("same as Kafka", Class::B);
+    // Such a remedy sets a retention limit that deletes nothing now, but will as the topic grows or ages.
     if remedy.deletes_only_later() {
         return ("LOSS LATER", Class::C);
     }
     if remedy.loses_records() {
         return ("DATA LOSS", Class::C);
     }
+    // `hastens_kafka` means that Kafka only deletes sooner what it would delete anyway.
     if remedy.hastens_kafka() || remedy.is_compaction() {
         return SAME_AS_KAFKA;
     }
@@ -73,12 +71,11 @@ pub(crate) fn remedy_risk(remedy: &Remedy) -> (&'static str, Class) {
     }
 }
 
-/// Returns what a remedy deletes or moves.
 pub(crate) fn remedy_object(remedy: &Remedy) -> String {
     match &remedy.action {
-        RemedyAction::Delete(deletion) => contents(deletion),
+        RemedyAction::Delete(deletion) => deletion_contents(deletion),
         RemedyAction::Backup { .. } => "krescue's backup".to_owned(),
-        RemedyAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
+        RemedyAction::Files { kind, names, .. } => file_kind_text(*kind, names.len()),
         RemedyAction::Compact { .. } => "overwritten records".to_owned(),
         RemedyAction::Move { .. } => "move the partition".to_owned(),
         RemedyAction::Replica { .. } => "follower replica".to_owned(),
@@ -103,7 +100,7 @@ pub(crate) fn remedy_place(remedy: &Remedy) -> String {
 }
 
 /// Returns the command that plans a shorter retention or a move by itself.
-pub(crate) fn single_command(remedy: &Remedy) -> Option<String> {
+pub(crate) fn standalone_command(remedy: &Remedy) -> Option<String> {
     match &remedy.action {
         RemedyAction::Shorten { topic, limits } => {
             let line = CommandLine::cleanup().past_retention().name(shell::name_argument(topic));
@@ -116,10 +113,9 @@ pub(crate) fn single_command(remedy: &Remedy) -> Option<String> {
     }
 }
 
-/// Returns what a deletion removes: a kind of stale files, or a number of segments.
-fn contents(deletion: &DirDeletion) -> String {
+fn deletion_contents(deletion: &DirDeletion) -> String {
     let marked = deletion.marked;
-    let all = deletion.pieces.len();
+    let total = deletion.pieces.len();
     let name = match deletion.cost {
         DeletionCost::Leftover(UsageKind::DeleteDirs) => "deleted partition",
         DeletionCost::Leftover(UsageKind::DeletedFiles) => "deleted segments",
@@ -128,16 +124,16 @@ fn contents(deletion: &DirDeletion) -> String {
         DeletionCost::Leftover(UsageKind::IndexCache) => "index cache",
         DeletionCost::Leftover(_) => "stale files",
         DeletionCost::Stray => "stray partition",
-        _ if (1..all).contains(&marked) => &format!("{marked} of {all} segments"),
-        DeletionCost::Uploaded => &plural(all as u64, "uploaded segment", "uploaded segments"),
-        DeletionCost::PastRetention => &plural(all as u64, "expired segment", "expired segments"),
-        DeletionCost::Records => &plural(all as u64, "oldest segment", "oldest segments"),
+        _ if (1..total).contains(&marked) => &format!("{marked} of {total} segments"),
+        DeletionCost::Uploaded => &plural(total as u64, "uploaded segment", "uploaded segments"),
+        DeletionCost::PastRetention => &plural(total as u64, "expired segment", "expired segments"),
+        DeletionCost::Records => &plural(total as u64, "oldest segment", "oldest segments"),
     };
     name.to_owned()
 }
 
 /// Returns what deleting the marked pieces of a deletion loses.
-pub(crate) fn loses(deletion: &DirDeletion) -> String {
+pub(crate) fn deletion_loss_text(deletion: &DirDeletion) -> String {
     match deletion.cost {
         DeletionCost::Leftover(UsageKind::FutureDirs) => "no record, but the move is cancelled".to_owned(),
         DeletionCost::Leftover(_) => "nothing that Kafka still uses".to_owned(),
@@ -150,10 +146,11 @@ pub(crate) fn loses(deletion: &DirDeletion) -> String {
 }
 
 /// Returns which consumer groups have not read the marked pieces of a deletion; `None` for stale files.
-fn groups(deletion: &DirDeletion) -> Option<String> {
+fn consumer_groups_text(deletion: &DirDeletion) -> Option<String> {
     if matches!(deletion.cost, DeletionCost::Leftover(_) | DeletionCost::Stray | DeletionCost::Uploaded) {
         return None;
     }
+    // The groups' offsets are read only once a segment is selected.
     if deletion.groups_unasked {
         return Some("not checked yet; a plan that deletes segments lists them".to_owned());
     }
@@ -166,7 +163,7 @@ fn groups(deletion: &DirDeletion) -> Option<String> {
 
 /// Returns what Kafka does at startup after the marked pieces are deleted.
 pub(crate) fn startup_effect(deletion: &DirDeletion) -> String {
-    match (deletion.cost, deletion.next_start().or(deletion.log_start)) {
+    match (deletion.cost, deletion.new_log_start().or(deletion.log_start)) {
         (DeletionCost::Leftover(UsageKind::FutureDirs), _) => {
             "Kafka starts the move again if it is still wanted".to_owned()
         }
@@ -195,11 +192,10 @@ impl<'a> CleanupList<'a> {
     /// Returns the remedies with their indexes, least loss first. In each group, the deletions come first.
     pub(crate) fn indexed_rows(&self) -> Vec<(usize, &'a Remedy)> {
         let mut rows: Vec<_> = self.remedies.iter().enumerate().collect();
-        rows.order_by_key(|(_, remedy)| (remedy.group(), remedy.deletion().is_none()));
+        rows.order_by_key(|(_, remedy)| (remedy.section_key(), remedy.deletion().is_none()));
         rows
     }
 
-    /// Returns the remedies, least loss first.
     pub(crate) fn rows(&self) -> Vec<&'a Remedy> {
         self.indexed_rows().into_iter().map(|(_, remedy)| remedy).collect()
     }
@@ -207,26 +203,27 @@ impl<'a> CleanupList<'a> {
     /// Returns a function that gives a row's name for `--select`: for its marked part, or for all of it if it is
     /// unmarked. A name counts segments from the partition's oldest. If 3 expired segments come before a row with 2
     /// marked segments of valid records, the name of that row says 5.
-    pub(crate) fn names(&self) -> impl Fn(&Remedy) -> String + 'a {
+    pub(crate) fn row_namer(&self) -> impl Fn(&Remedy) -> String + 'a {
         let mut by_name: HashMap<&str, Vec<&DirDeletion>> = HashMap::new();
-        for deletion in
-            self.remedies.iter().filter_map(Remedy::deletion).filter(|deletion| deletion.log_start.is_some())
-        {
+        // Only a deletion of segments has a log start offset. The others delete stale files.
+        let deletions = self.remedies.iter().filter_map(Remedy::deletion);
+        for deletion in deletions.filter(|deletion| deletion.log_start.is_some()) {
             by_name.entry(&deletion.dir_name).or_default().push(deletion);
         }
         move |remedy| {
             let Some(deletion) = remedy.deletion() else {
-                return remedy.name().map_or_default(|name| name.to_string());
+                return remedy.row_name().map_or_default(|name| name.to_string());
             };
             let dir_name = deletion.dir_name.clone();
             if deletion.log_start.is_none() {
                 return RowName::Stale(dir_name).to_string();
             }
-            let named = by_name.get(dir_name.as_str()).into_iter().flatten();
-            let older = named.filter(|other| other.cost < deletion.cost && other.is_same_partition(deletion));
-            let before: usize = older.map(|other| other.pieces.len()).sum();
-            let own = if remedy.is_marked { deletion.marked } else { deletion.pieces.len() };
-            RowName::Segments(dir_name, before + own).to_string()
+            let same_name = by_name.get(dir_name.as_str()).into_iter().flatten();
+            // Costs are ordered by risk, and a partition's row with less risk has the older segments.
+            let older = same_name.filter(|other| other.cost < deletion.cost && other.is_same_partition(deletion));
+            let older_segments: usize = older.map(|other| other.pieces.len()).sum();
+            let own_segments = if remedy.is_marked { deletion.marked } else { deletion.pieces.len() };
+            RowName::Segments(dir_name, older_segments + own_segments).to_string()
         }
     }
 
@@ -244,7 +241,7 @@ impl<'a> CleanupList<'a> {
                 let name = to.file_name().filter(|name| Some(*name) != from.file_name());
                 format!("to {}", name.unwrap_or(to.as_os_str()).display())
             }
-            RemedyAction::Compact { lacks: lacks @ 1.., .. } => format!("needs {} first", bytes(*lacks)),
+            RemedyAction::Compact { missing_room: lacks @ 1.., .. } => format!("needs {} first", bytes(*lacks)),
             RemedyAction::Compact { compaction, .. } if compaction.is_partial => "partly read".to_owned(),
             RemedyAction::Replica { leader, .. } => format!("broker {leader} has it"),
             _ => return None,
@@ -264,16 +261,15 @@ impl<'a> CleanupList<'a> {
     /// Checks whether the marked part of a deletion, or all of it if it is not marked, leaves its partition empty.
     fn ends_with_active_segment(&self, deletion: &DirDeletion) -> bool {
         let name = DirName::parse(&deletion.dir_name);
-        let active =
-            self.candidates.zip(name.partition()).and_then(|(all, partition)| all.others.active.get(partition));
-        let end = deletion.next_start().or_else(|| deletion.pieces.last()?.next_offset);
-        active.is_some_and(|base_offset| end > Some(*base_offset))
+        let (Some(candidates), Some(partition)) = (self.candidates, name.partition()) else { return false };
+        let end = deletion.new_log_start().or_else(|| deletion.pieces.last()?.next_offset);
+        candidates.volume.active_bases.get(partition).is_some_and(|base_offset| end > Some(*base_offset))
     }
 
     fn is_deleted_by_leader(&self, deletion: &DirDeletion) -> bool {
         let name = DirName::parse(&deletion.dir_name);
-        let known = self.candidates.zip(name.partition());
-        known.is_some_and(|(all, partition)| all.others.deleted_by_leader.contains(partition))
+        let (Some(candidates), Some(partition)) = (self.candidates, name.partition()) else { return false };
+        candidates.volume.deleted_by_leader.contains(partition)
     }
 
     /// Returns what a row costs and what follows from it, as labelled phrases. The first one is the cost.
@@ -286,12 +282,11 @@ impl<'a> CleanupList<'a> {
             DeletionCost::PastRetention if self.is_deleted_by_leader(deletion) => {
                 "only records that the leader has already deleted".to_owned()
             }
-            _ => loses(deletion),
+            _ => deletion_loss_text(deletion),
         };
         let mut facts = vec![("Loses", format!("{}: {loss}", short_dir(&deletion.dir_name)))];
-        if let Some(groups) = groups(deletion) {
-            let replicas = deletion.elsewhere.as_deref();
-            let replicas = replicas.unwrap_or("unknown, because this host has no metadata");
+        if let Some(groups) = consumer_groups_text(deletion) {
+            let replicas = deletion.elsewhere.as_deref().unwrap_or("unknown, because this host has no metadata");
             facts.extend([("Replicas", replicas.to_owned()), ("Consumers", groups)]);
         }
         facts.push(("After", startup_effect(deletion)));
@@ -299,18 +294,19 @@ impl<'a> CleanupList<'a> {
     }
 }
 
-/// Chooses `count` of `rows` for a short list, and returns their indexes. Every group has a row before any has two.
-///
-/// If not all rows fit, a group has only one, apart from the selected rows that lose records.
-pub(crate) fn digest(rows: &[&Remedy], count: usize) -> Vec<usize> {
+/// Chooses `count` of `rows` for a short list, and returns their indexes. A group is the rows of one `section_key`,
+/// such as the moves. Every group gets a row before any gets two, and marked rows come first. If not all rows fit, a
+/// group gets only one, plus its marked rows that lose records.
+pub(crate) fn short_list_indexes(rows: &[&Remedy], count: usize) -> Vec<usize> {
     let indexed: Vec<(usize, &Remedy)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
-    for group in indexed.chunk_by(|(_, first), (_, second)| first.group() == second.group()) {
+    for group in indexed.chunk_by(|(_, first), (_, second)| first.section_key() == second.section_key()) {
         let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|(_, remedy)| remedy.is_marked);
-        for (place, (index, remedy)) in marked.into_iter().chain(others).enumerate() {
+        for (position, (index, remedy)) in marked.into_iter().chain(others).enumerate() {
             let (_, class) = remedy_risk(remedy);
-            if place == 0 || rows.len() <= count || remedy.is_marked && class == Class::C {
-                ranked.push((place > 0, !remedy.is_marked, place, index));
+            let is_marked_loss = remedy.is_marked && class == Class::C;
+            if position == 0 || rows.len() <= count || is_marked_loss {
+                ranked.push((position > 0, !remedy.is_marked, position, index));
             }
         }
     }
@@ -320,12 +316,11 @@ pub(crate) fn digest(rows: &[&Remedy], count: usize) -> Vec<usize> {
     chosen
 }
 
-/// Counts rows by their group: `2 moves, 5 with data loss`. `Remedy::group` is a rank from 1 (stale files) to 6 (valid
+/// Counts rows by their group: `2 moves, 5 with data loss`. `Remedy::section_key` is a rank from 1 (stale files) to 6 (valid
 /// records), and whether the row is a compaction.
-pub(crate) fn counts_text(rows: &[&Remedy]) -> String {
-    let groups = rows.chunk_by(|a, b| a.group() == b.group());
-    let counts = groups.map(|group| {
-        let (one, several) = match group.first().map(|row| row.group()) {
+pub(crate) fn group_counts_text(rows: &[&Remedy]) -> String {
+    let counts = rows.chunk_by(|a, b| a.section_key() == b.section_key()).map(|group| {
+        let (one, several) = match group.first().map(|row| row.section_key()) {
             Some((1, false)) => ("stale", "stale"),
             Some((2, false)) => ("not Kafka's", "not Kafka's"),
             Some((3, false)) => ("expired", "expired"),
@@ -345,11 +340,11 @@ pub(super) fn record_risk(candidates: &Candidates<'_>, deletion: &DirDeletion) -
     if deletion.cost != DeletionCost::Records {
         return None;
     }
-    let end = deletion.next_start().or_else(|| deletion.pieces.first()?.next_offset)?;
+    let end = deletion.new_log_start().or_else(|| deletion.pieces.first()?.next_offset)?;
     Some(candidates.risk(DirName::parse(&deletion.dir_name).partition()?, end))
 }
 
-fn kind_text(kind: OtherFileKind, count: usize) -> String {
+fn file_kind_text(kind: OtherFileKind, count: usize) -> String {
     match kind {
         OtherFileKind::HeapDump => "heap dump".to_owned(),
         OtherFileKind::CoreDump => "crash dump".to_owned(),
@@ -371,7 +366,7 @@ pub(crate) fn files_text(remedy: &Remedy, now: Timestamp) -> String {
     format!(
         "{} ({}, {}{owner}, written {})",
         shell::quote(path),
-        kind_text(*kind, names.len()),
+        file_kind_text(*kind, names.len()),
         bytes(remedy.freed),
         age(*modified, now)
     )
@@ -423,9 +418,7 @@ pub(crate) fn remedy_title(remedy: &Remedy) -> String {
         | RemedyAction::Files { .. }
         | RemedyAction::Backup { .. }
         | RemedyAction::Compact { .. }
-        | RemedyAction::Replica { .. } => {
-            format!("delete {} ({})", remedy_place(remedy), remedy_object(remedy))
-        }
+        | RemedyAction::Replica { .. } => format!("delete {} ({})", remedy_place(remedy), remedy_object(remedy)),
         RemedyAction::Shorten { topic, limits } => {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
             format!("shorten the retention of {topic} to {}", duration(ms / 1000))
@@ -445,8 +438,8 @@ pub(crate) fn remedy_title(remedy: &Remedy) -> String {
             format!("keep {topic} compacted ({})", change.assignments().join(", "))
         }
         RemedyAction::Roll { topic, segment_bytes, .. } => {
-            let size = segment_bytes.map(|size| format!(", and lower segment.bytes to {}", bytes(size)));
-            format!("roll the active segments of {topic}{}", size.unwrap_or_default())
+            let size = segment_bytes.map_or_default(|size| format!(", and lower segment.bytes to {}", bytes(size)));
+            format!("roll the active segments of {topic}{size}")
         }
         RemedyAction::Fit(fit) => fit_text(fit),
         RemedyAction::Retention(SizeLimit { topic, bytes, kept_s, .. }) => {
@@ -458,13 +451,13 @@ pub(crate) fn remedy_title(remedy: &Remedy) -> String {
                 return format!("delete {partition} before offset {}", text::offset(*before));
             }
             let topics: BTreeSet<&str> = cuts.iter().map(|(partition, _)| partition.topic.as_str()).collect();
-            format!("delete the oldest records of {}", short_list(topics, MAX_TOPICS))
+            format!("delete the oldest records of {}", short_list(topics, MAX_NAMES))
         }
     }
 }
 
-/// Describes a `Fit`: shorter retention times for one or more topics, chosen so that their data fits the volume.
-fn fit_text(fit: &Fit) -> String {
+/// Describes a `Fit`: shorter retention times that make the data fit the volume, or the need to choose more topics.
+fn fit_text(fit: &TimeLimitFit) -> String {
     let Some((topic, seconds)) = fit.shortened().next() else {
         return "make the volume fit, which needs more of these topics".to_owned();
     };
@@ -473,26 +466,31 @@ fn fit_text(fit: &Fit) -> String {
         count => format!(", and shorten {} by the same percentage", plural(count, "more topic", "more topics")),
     };
     let segments = fit.segment_bytes.map_or_default(|size| format!(", in segments of {}", bytes(size)));
-    format!("keep {} of {} instead of {}{others}{segments}", kept(seconds), topic.name, kept_before(topic))
+    format!("keep {} of {} instead of {}{others}{segments}", kept_time(seconds), topic.name, old_kept_time(topic))
 }
 
-fn kept(seconds: u64) -> String {
-    match (seconds % 86_400, seconds % 3_600) {
-        (0, _) => plural(seconds / 86_400, "day", "days"),
-        (_, 0) if seconds < 2 * 86_400 => format!("{} h", seconds / 3_600),
-        _ => duration(seconds),
+fn kept_time(seconds: u64) -> String {
+    const HOUR: u64 = 3_600;
+    const DAY: u64 = 24 * HOUR;
+    if seconds.is_multiple_of(DAY) {
+        return plural(seconds / DAY, "day", "days");
     }
+    if seconds.is_multiple_of(HOUR) && seconds < 2 * DAY { format!("{} h", seconds / HOUR) } else { duration(seconds) }
 }
 
-fn kept_before(topic: &FitTopic) -> String {
-    if topic.protection == Some(ProtectionReason::KeptForEver) { "everything".to_owned() } else { kept(topic.before) }
+fn old_kept_time(topic: &FitTopic) -> String {
+    if topic.protection == Some(ProtectionReason::KeptForEver) {
+        "everything".to_owned()
+    } else {
+        kept_time(topic.current_s)
+    }
 }
 
 /// Returns what a topic keeps before and after the volume is made to fit.
 pub(crate) fn fit_topic_text(topic: &FitTopic) -> String {
-    match (topic.after, topic.protection) {
-        (Some(seconds), _) => format!("keeps {} instead of {}", kept(seconds), kept_before(topic)),
-        _ if topic.is_chosen => format!("keeps {}", kept_before(topic)),
+    match (topic.new_limit_s, topic.protection) {
+        (Some(seconds), _) => format!("keeps {} instead of {}", kept_time(seconds), old_kept_time(topic)),
+        _ if topic.is_chosen => format!("keeps {}", old_kept_time(topic)),
         (None, None) => "left out".to_owned(),
         (None, Some(ProtectionReason::Internal)) => "left out (internal)".to_owned(),
         (None, Some(ProtectionReason::Compacted)) => "left out (compacted)".to_owned(),
@@ -501,7 +499,7 @@ pub(crate) fn fit_topic_text(topic: &FitTopic) -> String {
 }
 
 /// Returns the alternative to shorter limits, as a sentence.
-pub(crate) fn needed_size_text(fit: &Fit) -> String {
+pub(crate) fn needed_size_text(fit: &TimeLimitFit) -> String {
     format!("A volume of {} would need no change.", bytes(fit.needed_size))
 }
 
@@ -547,8 +545,8 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
     }
 }
 
-/// Returns the space that a row frees on this volume.
-pub(crate) fn remedy_frees(remedy: &Remedy) -> String {
+/// Returns what follows "frees": an amount, or just "space" for cleaner settings that free nothing at once.
+pub(crate) fn remedy_freed_text(remedy: &Remedy) -> String {
     match remedy.action {
         RemedyAction::KeepCompacted { .. } if remedy.freed == 0 => "space".to_owned(),
         RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => {
@@ -559,7 +557,6 @@ pub(crate) fn remedy_frees(remedy: &Remedy) -> String {
     }
 }
 
-/// Returns when the space is free.
 pub(crate) fn remedy_when(remedy: &Remedy) -> String {
     match (&remedy.action, remedy.within_ms) {
         (RemedyAction::Move { .. } | RemedyAction::Balance(_), _) => "after the copy".to_owned(),
@@ -574,11 +571,8 @@ pub(crate) fn remedy_brokers(remedy: &Remedy) -> String {
         [] if remedy.topic().is_some() || remedy.fit().is_some() => "all replicas".to_owned(),
         [] => "this broker".to_owned(),
         [id] => format!("broker {id}"),
-        ids if ids.len() > MAX_BROKERS => format!("{} brokers", ids.len()),
-        ids => {
-            let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-            format!("brokers {}", ids.join(","))
-        }
+        ids if ids.len() > MAX_NAMES => format!("{} brokers", ids.len()),
+        ids => format!("brokers {}", ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")),
     }
 }
 
@@ -587,13 +581,15 @@ pub(crate) fn remedy_action(remedy: &Remedy) -> String {
     if let Some(fit) = remedy.fit() {
         return format!("{} (a volume of {} would avoid that)", fit_text(fit), bytes(fit.needed_size));
     }
+    // This remedy changes how its topic grows, so the bytes that it frees now say little about its effect.
     if remedy.bounds_growth() {
         return format!("{}. The log cleaner then runs in time, and has room for its copy", remedy_title(remedy));
     }
+    // A lasting limit is meant to stay in effect, and this one deletes nothing yet.
     if remedy.is_lasting() && remedy.freed == 0 {
         return format!("{}, beyond which Kafka deletes its oldest records", remedy_title(remedy));
     }
-    let hides_loss = remedy.loses_records() && !matches!(remedy.action, RemedyAction::DeleteRecords(_));
-    let loss = if hides_loss { "deletes its oldest records and " } else { "" };
-    format!("{}, which {loss}frees {} {}", remedy_title(remedy), remedy_frees(remedy), remedy_when(remedy))
+    let title_omits_loss = remedy.loses_records() && !matches!(remedy.action, RemedyAction::DeleteRecords(_));
+    let loss = if title_omits_loss { "deletes its oldest records and " } else { "" };
+    format!("{}, which {loss}frees {} {}", remedy_title(remedy), remedy_freed_text(remedy), remedy_when(remedy))
 }

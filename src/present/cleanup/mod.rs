@@ -1,7 +1,6 @@
 //! The text of the dashboard's free-space form and of the `cleanup` command. An *offer* lists what can be deleted from
-//! one volume, and a *marked* deletion is one that is selected for the plan.
-//!
-//! It also says how long the freed space lasts, and what slows its use.
+//! one volume, and a *marked* deletion is one that is selected for the plan. This file has the typed amounts, the
+//! notes below the form, the equivalent command, and how long the freed space lasts.
 
 pub(crate) mod backup;
 pub(crate) mod list;
@@ -11,7 +10,7 @@ pub(crate) mod summary;
 use std::collections::BTreeMap;
 
 use self::list::needed_size_text;
-use crate::format::argument::{parse_percent, share_of};
+use crate::format::argument::{basis_points_of, parse_percent};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
     BackupChoice, Candidates, CleanupGoal, CleanupRequest, DeletionCost, DirDeletion, MarkedRow,
@@ -30,15 +29,14 @@ const MAX_KEPT_NOTES: usize = 20;
 /// Recent growth says nothing about a longer time than this, in seconds.
 const MAX_LASTING_SECONDS: u64 = 86_400;
 
-/// Up to this many topics are named.
 const MAX_TOPICS: usize = 3;
 
 /// Returns a size that can be typed again: a whole number of the largest unit that leaves at least two digits.
-pub(crate) fn size(bytes: u64) -> String {
+pub(crate) fn typeable_size(bytes: u64) -> String {
     let units = [("GiB", 30), ("MiB", 20), ("KiB", 10)];
-    let fits = units.iter().find(|(_, shift)| bytes >> shift >= 10);
-    let fits = fits.or_else(|| units.iter().find(|(_, shift)| bytes >> shift > 0));
-    match fits {
+    let best_unit = units.iter().find(|(_, shift)| bytes >> shift >= 10);
+    let best_unit = best_unit.or_else(|| units.iter().find(|(_, shift)| bytes >> shift > 0));
+    match best_unit {
         Some((unit, shift)) => format!("{}{unit}", bytes >> shift),
         None => bytes.to_string(),
     }
@@ -53,21 +51,20 @@ pub(crate) fn parse_target(text: &str) -> Result<u64, String> {
     }
 }
 
-/// Parses a size, or a percentage of a volume of `volume_size` bytes.
 pub(crate) fn parse_amount(text: &str, volume_size: Option<u64>) -> Result<u64, String> {
     if !text.trim_end().ends_with('%') {
         return parse_target(text);
     }
     let share = parse_percent(text).map_err(|_| "Type a percentage above 0 and up to 100.")?;
     let size = volume_size.ok_or("The size of the volume is unknown. Type a size.")?;
-    Ok(share_of(size, share))
+    Ok(basis_points_of(size, share))
 }
 
 /// Returns the name of a dir with its id shortened: `old-3.3f0c…-delete`.
 pub(crate) fn short_dir(name: &str) -> String {
-    const ID: usize = 32;
+    const ID_LEN: usize = 32;
     if let Some((head, tail)) = name.rsplit_once('.')
-        && let Some((id, kind)) = tail.split_at_checked(ID)
+        && let Some((id, kind)) = tail.split_at_checked(ID_LEN)
         && id.bytes().all(|byte| byte.is_ascii_hexdigit())
         && kind.starts_with('-')
     {
@@ -76,22 +73,22 @@ pub(crate) fn short_dir(name: &str) -> String {
     name.to_owned()
 }
 
-/// Returns the free space and the time that the next startup needs.
-pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
+/// Says how much free space and time the next startup needs. The text follows "Kafka".
+pub(crate) fn startup_needs_text(offer: &FreeOffer) -> String {
     format!(
         "needs about {} free and about {} to read {} (at an assumed {})",
         bytes(offer.startup_free),
         duration(offer.startup_seconds()),
-        bytes(offer.startup_reads),
+        bytes(offer.startup_read_bytes),
         text::rate(STARTUP_READ_RATE),
     )
 }
 
 /// Says how much space Kafka still lacks to start once `freed` bytes are deleted, or returns `None` if that is enough.
-/// `blocking` is the shortfall that forbids the start. If it is unknown, the offer's estimate of the need is used.
-pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
+/// `blocking_bytes` is the shortfall that forbids the start. If it is unknown, the offer's estimate is used.
+pub(crate) fn still_missing_text(offer: &FreeOffer, blocking_bytes: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
-    let missing = blocking.map_or(offer.startup_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
+    let missing = blocking_bytes.map_or(offer.startup_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
     (missing > 0).then(|| format!("{} more must be freed before Kafka can start", bytes(missing)))
 }
 
@@ -109,20 +106,19 @@ impl CleanupNote {
 }
 
 /// Returns the warnings of an offer, the other remedies, and the stale files that are kept.
-pub(crate) fn notes(offer: &FreeOffer) -> Vec<CleanupNote> {
+pub(crate) fn offer_notes(offer: &FreeOffer) -> Vec<CleanupNote> {
     let note = |label, text: String, command| CleanupNote { label, text, command };
-    let warnings = offer.notes.iter().map(|finding| note(CleanupNote::WARNING, finding_sentence(finding), None));
-    let costless = offer.costless.iter().map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
+    let warnings = offer.warnings.iter().map(|finding| note(CleanupNote::WARNING, finding_sentence(finding), None));
+    let costless =
+        offer.lossless_advice.iter().map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
     let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|kept| {
-        let name = short_dir(&kept.dir_name);
-        let size = bytes(kept.allocated);
-        note("Kept", format!("{name} ({size}): {}", kept.why), None)
+        note("Kept", format!("{} ({}): {}", short_dir(&kept.dir_name), bytes(kept.allocated_bytes), kept.why), None)
     });
     let more = (offer.kept.len() > MAX_KEPT_NOTES).then(|| {
         let text = format!("{} more dirs are kept.", offer.kept.len() - MAX_KEPT_NOTES);
         note("Kept", text, Some(CommandLine::cleanup().stale_files().to_string()))
     });
-    let startup = note(CleanupNote::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
+    let startup = note(CleanupNote::STARTUP, format!("Kafka {}.", startup_needs_text(offer)), None);
     warnings.chain(costless).chain(kept).chain(more).chain([startup]).collect()
 }
 
@@ -146,8 +142,8 @@ pub(crate) fn cleanup_command(request: &CleanupRequest) -> Builder<Cleanup> {
     }
     rows.dedup();
     let kinds: Vec<_> = choices.also.iter().map(|kind| kind.name()).collect();
-    line.each(&request.on, |line, dir| line.on(dir.display()))
-        .when(request.copies == BackupChoice::None, |line| line.quarantine("none"))
+    line.each(&request.volume_dir, |line, dir| line.on(dir.display()))
+        .when(request.backup == BackupChoice::None, |line| line.quarantine("none"))
         .each(&choices.volumes, |line, goal| line.and_free(goal.to_string()))
         .when(!kinds.is_empty(), |line| line.also(kinds.join(",")))
         .when(choices.is_lossless, Builder::<Cleanup>::lossless)
@@ -159,7 +155,7 @@ pub(crate) fn cleanup_command(request: &CleanupRequest) -> Builder<Cleanup> {
 
 /// Returns the remark after a step that frees `freed` bytes: ` (full again in about 40 min)`.
 pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String> {
-    Some(match budget.lasts(freed)? {
+    Some(match budget.seconds_until_full(freed)? {
         0..60 => " (full again within a minute)".to_owned(),
         MAX_LASTING_SECONDS.. => " (enough for more than a day)".to_owned(),
         seconds => format!(" (full again in about {})", rough_duration(seconds)),
@@ -169,7 +165,7 @@ pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String>
 /// Says how long the volume lasts once it has gained `freed` bytes, and at which rate.
 pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String> {
     let rate = bytes(budget.bytes_per_second);
-    let lasts = match budget.lasts(freed)? {
+    let lasts = match budget.seconds_until_full(freed)? {
         0..60 => "less than a minute".to_owned(),
         MAX_LASTING_SECONDS.. => "more than a day".to_owned(),
         seconds => format!("about {}", rough_duration(seconds)),
@@ -180,41 +176,42 @@ pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String
 }
 
 /// Names the producers that fill the volume, of `topic` if one floods it.
-pub(crate) fn producers(topic: Option<&str>) -> String {
-    let topic = topic.map(|topic| format!(" of topic {topic}"));
-    format!("the producers{}", topic.unwrap_or_default())
+pub(crate) fn producers_text(topic: Option<&str>) -> String {
+    format!("the producers{}", topic.map_or_default(|topic| format!(" of topic {topic}")))
 }
 
 /// Says how much history each topic keeps after the marked `deletions`: the age of its newest deleted segment. Returns
 /// `None` unless ordinary growth has filled the volume, as opposed to a flood of writes to one topic.
-pub(crate) fn shared_cost_text<'a>(
-    list: &Candidates<'_>,
+pub(crate) fn kept_history_text<'a>(
+    candidates: &Candidates<'_>,
     deletions: impl Iterator<Item = &'a DirDeletion>,
 ) -> Option<String> {
-    let growth = list.others.budget.ordinary.as_ref()?;
-    let mut newest = BTreeMap::new();
-    let losses = deletions.filter(|line| line.cost == DeletionCost::Records);
-    let starts: BTreeMap<_, _> = losses
-        .filter_map(|line| Some((&line.dir_name, line.pieces.get(line.marked.checked_sub(1)?)?.next_offset?)))
-        .collect();
-    for log in list.logs.iter().filter(|log| growth.kept.contains_key(&log.topic_partition.topic)) {
-        let start = starts.get(&log.dir_name);
-        for segment in log.segments.iter().take_while(|segment| Some(&segment.next_offset) <= start) {
-            let known = newest.entry(&log.topic_partition.topic).or_insert(segment.largest_timestamp);
-            *known = segment.largest_timestamp.max(*known);
+    let growth = candidates.volume.budget.ordinary_growth.as_ref()?;
+    let new_log_start = |deletion: &DirDeletion| deletion.pieces.get(deletion.marked.checked_sub(1)?)?.next_offset;
+    let losses = deletions.filter(|deletion| deletion.cost == DeletionCost::Records);
+    let new_starts: BTreeMap<_, _> = losses.filter_map(|loss| Some((&loss.dir_name, new_log_start(loss)?))).collect();
+    // The timestamp of the newest deleted record of each topic.
+    let mut newest_deleted = BTreeMap::new();
+    for log in candidates.logs.iter().filter(|log| growth.history_s.contains_key(&log.topic_partition.topic)) {
+        let new_start = new_starts.get(&log.dir_name);
+        for segment in log.segments.iter().take_while(|segment| Some(&segment.next_offset) <= new_start) {
+            let newest = newest_deleted.entry(&log.topic_partition.topic).or_insert(segment.largest_timestamp);
+            *newest = segment.largest_timestamp.max(*newest);
         }
     }
-    let kept = newest.iter().take(MAX_TOPICS).filter_map(|(topic, time)| {
-        let before = *growth.kept.get(*topic)?;
-        let after = growth.at.0.abs_diff(time.0) / 1000;
-        Some(format!("{} of {topic} (now {})", duration(after), duration(before.max(after))))
+    if newest_deleted.is_empty() {
+        return None;
+    }
+    let kept = newest_deleted.iter().take(MAX_TOPICS).filter_map(|(topic, time)| {
+        let seconds_now = *growth.history_s.get(*topic)?;
+        let seconds_after = growth.at.0.abs_diff(time.0) / 1000;
+        Some(format!("{} of {topic} (now {})", duration(seconds_after), duration(seconds_now.max(seconds_after))))
     });
-    let more = newest.len().checked_sub(MAX_TOPICS).filter(|count| *count > 0);
-    let more =
-        more.map(|count| format!("the same percentage of {}", plural(count as u64, "more topic", "more topics")));
+    let more = newest_deleted.len().saturating_sub(MAX_TOPICS) as u64;
+    let more = (more > 0).then(|| format!("the same percentage of {}", plural(more, "more topic", "more topics")));
     let list = kept.chain(more).collect::<Vec<_>>().join(", ");
-    let size = growth.fit.as_ref().map(needed_size_text);
-    (!newest.is_empty()).then(|| format!("This keeps {list}. {}", size.unwrap_or_default()).trim_end().to_owned())
+    let needed_size = growth.fit.as_ref().map_or_default(needed_size_text);
+    Some(format!("This keeps {list}. {needed_size}").trim_end().to_owned())
 }
 
 #[cfg(test)]
@@ -233,7 +230,7 @@ mod tests {
     #[test]
     fn a_proposed_size_can_be_typed() {
         for (bytes, want) in [(184 << 30, "184GiB"), (5 << 30, "5120MiB"), (2 << 10, "2KiB"), (7, "7")] {
-            assert_eq!(size(bytes), want);
+            assert_eq!(typeable_size(bytes), want);
             assert_eq!(parse_target(want), Ok(bytes), "{want}");
         }
         let typed = ["500k", "500 KiB", "1.5GiB"].map(parse_target);

@@ -14,7 +14,6 @@ use crate::plan::cleanup::{
 use crate::plan::volumes::SpaceFacts;
 use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// The maximum number of unmarked deletions in an offer.
 const MAX_UNMARKED: usize = 500;
 
 /// The assumed read rate of Kafka's startup, in bytes per second. It is not measured on this host.
@@ -24,74 +23,73 @@ pub(crate) const STARTUP_READ_RATE: u64 = 100 << 20;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptLeftover {
     pub dir_name: String,
-    /// Their allocated bytes.
-    pub allocated: u64,
+    pub allocated_bytes: u64,
     pub why: String,
 }
 
-/// The remedies on a volume.
+/// What can be done to free space on a volume.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FreeOffer {
     /// A log dir on the volume.
     pub dir: PathBuf,
-    /// The bytes to free.
-    pub target: u64,
+    pub target_bytes: u64,
     pub space: Option<SpaceFacts>,
     /// Ways to gain space without deleting Kafka data, each with its command.
-    pub costless: Vec<Finding>,
+    pub lossless_advice: Vec<Finding>,
     /// What can be deleted, safest first. The deletions that reach the target are marked.
     pub deletions: Vec<DirDeletion>,
     pub kept: Vec<KeptLeftover>,
     /// The free bytes that the next startup needs.
     pub startup_free: u64,
-    /// The bytes that the next startup reads.
-    pub startup_reads: u64,
+    pub startup_read_bytes: u64,
     /// Whether the quarantine is on the same volume, where a backup frees nothing.
-    pub copies_here: bool,
-    /// Warnings about the offer.
-    pub notes: Vec<String>,
+    pub is_quarantine_here: bool,
+    pub warnings: Vec<String>,
     pub at: Timestamp,
 }
 
 /// Returns what can be deleted, safest first: stale files, segments past retention, then valid records.
 ///
-/// What `chosen` selects is marked. `elsewhere` describes the other replicas of a partition. A partition gives up to
-/// two deletions: its oldest segments that can be deleted without loss (`given_up` counts them), and the later ones.
+/// What `selection` contains is marked. A partition gives up to two deletions: its oldest segments that can be deleted
+/// without loss, and the later ones with valid records.
 pub(crate) fn dir_deletions(
     leftovers: &[StaleFiles],
     logs: &[FreeableLog],
-    chosen: &CleanupPlan,
+    selection: &CleanupPlan,
     groups: &GroupCommits,
-    elsewhere: impl Fn(&TopicPartition) -> Option<String>,
+    other_replicas_text: impl Fn(&TopicPartition) -> Option<String>,
 ) -> Vec<DirDeletion> {
-    let mut free = Vec::new();
-    for (number, stale) in leftovers.iter().enumerate().filter(|(_, stale)| stale.is_offered()) {
-        free.push(DirDeletion {
+    let mut deletions = Vec::new();
+    for (index, stale) in leftovers.iter().enumerate().filter(|(_, stale)| stale.is_selectable()) {
+        deletions.push(DirDeletion {
             log_dir: stale.log_dir.clone(),
             dir_name: stale.dir_name.clone(),
             cost: DeletionCost::Leftover(stale.kind),
             pieces: vec![DeletionPiece { freed: stale.allocated, bytes: stale.log_bytes, next_offset: None }],
-            marked: usize::from(chosen.stale.contains(&number)),
+            marked: usize::from(selection.stale.contains(&index)),
             log_start: None,
             elsewhere: None,
             groups: None,
             groups_unasked: false,
         });
     }
-    let piece =
-        |of: &FreeableSegment| DeletionPiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) };
-    for (number, log) in logs.iter().enumerate() {
-        let past = log.given_up();
-        let count = chosen.segment_count(number);
-        let (first, rest) = log.segments.split_at(past);
-        let replicas = elsewhere(&log.topic_partition);
+    let piece = |segment: &FreeableSegment| DeletionPiece {
+        freed: segment.freed,
+        bytes: segment.bytes,
+        next_offset: Some(segment.next_offset),
+    };
+    for (index, log) in logs.iter().enumerate() {
+        let harmless_count = log.lossless_count();
+        let marked_count = selection.segment_count(index);
+        let (harmless, valid) = log.segments.split_at(harmless_count);
+        let replicas = other_replicas_text(&log.topic_partition);
         let parts = [
-            (chosen.harmless_cost(number), first, count.min(past)),
-            (DeletionCost::Records, rest, count.saturating_sub(past)),
+            (selection.lossless_cost(index), harmless, marked_count.min(harmless_count)),
+            (DeletionCost::Records, valid, marked_count.saturating_sub(harmless_count)),
         ];
         for (cost, segments, marked) in parts {
             let Some(last) = segments.last() else { continue };
-            free.push(DirDeletion {
+            deletions.push(DirDeletion {
                 log_dir: log.log_dir.clone(),
                 dir_name: log.dir_name.clone(),
                 cost,
@@ -104,30 +102,32 @@ pub(crate) fn dir_deletions(
             });
         }
     }
-    free.order_by_key(|deletion| (deletion.cost.class(), Reverse(deletion.freed()), Reverse(deletion.whole())));
+    deletions.order_by_key(|deletion| (deletion.cost.class(), Reverse(deletion.freed()), Reverse(deletion.whole())));
+    // Shorten a long list, but keep every marked deletion.
     let mut unmarked = 0;
-    free.retain(|deletion| {
+    deletions.retain(|deletion| {
         unmarked += usize::from(deletion.marked == 0);
         deletion.marked > 0 || unmarked <= MAX_UNMARKED
     });
-    free
+    deletions
 }
 
 /// Works like [`dir_deletions`], and puts the valid records that every group has read first and sole copies last.
 pub(crate) fn ranked_deletions(
-    all: &Candidates<'_>,
-    chosen: &CleanupPlan,
-    elsewhere: impl Fn(&TopicPartition) -> Option<String>,
+    candidates: &Candidates<'_>,
+    selection: &CleanupPlan,
+    other_replicas_text: impl Fn(&TopicPartition) -> Option<String>,
 ) -> Vec<DirDeletion> {
-    let mut deletions = dir_deletions(all.stale, all.logs, chosen, all.groups, elsewhere);
-    deletions.order_by_cached_key(|deletion| record_risk(all, deletion));
+    let mut deletions =
+        dir_deletions(candidates.stale, candidates.logs, selection, candidates.groups, other_replicas_text);
+    deletions.order_by_cached_key(|deletion| record_risk(candidates, deletion));
     deletions
 }
 
 impl FreeOffer {
     /// Returns the seconds that the next startup spends reading, at the assumed rate.
     pub(crate) fn startup_seconds(&self) -> u64 {
-        self.startup_reads.div_ceil(STARTUP_READ_RATE)
+        self.startup_read_bytes.div_ceil(STARTUP_READ_RATE)
     }
 }
 
@@ -143,32 +143,32 @@ pub struct CleanupCandidates {
     /// The partitions in `logs` whose segments are in tiered storage.
     pub uploaded: BTreeSet<TopicPartition>,
     pub groups: GroupCommits,
-    /// A description of the other replicas of each partition.
-    pub elsewhere: BTreeMap<TopicPartition, String>,
+    pub other_replicas: BTreeMap<TopicPartition, String>,
     /// Where deleted files are kept for an undo; `None` if there is no quarantine.
     pub quarantine: Option<PathBuf>,
+    /// The other remedies of the volume, and the facts that rank its segments.
     pub(crate) others: VolumeRemedies,
     /// The bytes that the volume lacks for the broker to start and catch up.
-    pub(crate) missing: u64,
-    /// The part of `missing` that must be freed before krescue allows the start.
-    pub(crate) blocking: u64,
+    pub(crate) missing_bytes: u64,
+    /// The part of `missing_bytes` that must be freed before krescue allows the start.
+    pub(crate) blocking_bytes: u64,
 }
 
 impl CleanupCandidates {
-    pub(crate) fn list(&self) -> Candidates<'_> {
+    pub(crate) fn as_candidates(&self) -> Candidates<'_> {
         Candidates {
             stale: &self.leftovers,
             logs: &self.logs,
             uploaded: &self.uploaded,
             groups: &self.groups,
-            others: &self.others,
+            volume: &self.others,
         }
     }
 
     /// Returns an amount that can be freed without losing valid records: the stale files, or else the expired segments.
     pub(crate) fn safe_amount(&self) -> Option<u64> {
-        let stale = self.list().select_for(&CleanupGoal::Leftovers);
-        let expired = self.logs.iter().map(|log| log.freed_by(log.given_up())).sum();
+        let stale = self.as_candidates().select_for(&CleanupGoal::Leftovers);
+        let expired = self.logs.iter().map(|log| log.freed_by(log.lossless_count())).sum();
         [stale.gain, expired].into_iter().find(|bytes| *bytes > 0)
     }
 }

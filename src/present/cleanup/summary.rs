@@ -35,7 +35,7 @@ pub(crate) struct DeletionGroup<'a> {
 impl DeletionGroup<'_> {
     /// Returns what the group contains: "42 stale .deleted files in 4 partitions".
     pub(crate) fn text(&self) -> String {
-        let segments = |one, many| format!("{} in {}", plural(self.count, one, many), place(&self.dirs));
+        let segments = |one, many| format!("{} in {}", plural(self.count, one, many), dirs_text(&self.dirs));
         match self.cost {
             DeletionCost::Leftover(kind) => usage_text(kind, self.count, &self.dirs),
             DeletionCost::Stray => usage_text(UsageKind::StrayDirs, self.count, &self.dirs),
@@ -64,11 +64,12 @@ pub(crate) fn deletion_groups<'a>(
         }
     };
     let in_list_order: BTreeSet<usize> = plan.stale.iter().copied().collect();
-    for files in in_list_order.into_iter().filter_map(|at| stale.get(at)) {
+    for files in in_list_order.into_iter().filter_map(|index| stale.get(index)) {
         add(files.cost(), &files.dir_name, files.files.len() as u64, files.allocated);
     }
     for (index, log) in logs.iter().enumerate() {
-        let mut cost = plan.harmless_cost(index);
+        // From the first segment that has not expired, the deletion costs valid records.
+        let mut cost = plan.lossless_cost(index);
         for segment in log.segments.iter().take(plan.segment_count(index)) {
             if !segment.past_retention {
                 cost = DeletionCost::Records;
@@ -80,8 +81,7 @@ pub(crate) fn deletion_groups<'a>(
     groups
 }
 
-/// Names a single partition dir, and counts several.
-fn place(dirs: &[&str]) -> String {
+fn dirs_text(dirs: &[&str]) -> String {
     match dirs {
         [only] => short_dir(only),
         _ => plural(dirs.len() as u64, "partition", "partitions"),
@@ -91,7 +91,7 @@ fn place(dirs: &[&str]) -> String {
 /// Describes `files` files of one kind that are in the partition dirs `dirs`.
 pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
     let whole_dirs = |one, many| plural(dirs.len() as u64, one, many);
-    let in_dirs = |one, many| format!("{} in {}", plural(files, one, many), place(dirs));
+    let in_dirs = |one, many| format!("{} in {}", plural(files, one, many), dirs_text(dirs));
     match kind {
         UsageKind::Topics => whole_dirs("partition", "partitions"),
         UsageKind::Internal => whole_dirs("partition of an internal topic", "partitions of internal topics"),
@@ -113,8 +113,8 @@ pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
 
 /// Returns the risk of what a selection deletes from Kafka's logs. A move, a refetch and other files lose no record.
 pub(crate) fn record_class(plan: &CleanupPlan, stale: &[StaleFiles]) -> Class {
-    let of_stale = plan.stale.iter().filter_map(|at| stale.get(*at)).map(StaleFiles::cost);
-    of_stale.chain(plan.costs()).map(DeletionCost::class).max().unwrap_or(Class::A)
+    let stale_costs = plan.stale.iter().filter_map(|index| stale.get(*index)).map(StaleFiles::cost);
+    stale_costs.chain(plan.costs()).map(DeletionCost::class).max().unwrap_or(Class::A)
 }
 
 /// Returns the answer for a plan that frees `freed` bytes.
@@ -160,8 +160,7 @@ pub(crate) fn obstacle_text(obstacle: SelectionObstacle, topic: &str, size: u64)
     format!("{} of {topic} {why}.", bytes(size))
 }
 
-/// Names the partition that a plan compacts, or counts them.
-pub(crate) fn compacted_count_text(plan: &RecoveryPlan) -> String {
+pub(crate) fn compacted_partitions_text(plan: &RecoveryPlan) -> String {
     match plan.compactions()[..] {
         [(_, only)] => only.dir_name.clone(),
         ref all => plural(all.len() as u64, "partition", "partitions"),
@@ -171,17 +170,17 @@ pub(crate) fn compacted_count_text(plan: &RecoveryPlan) -> String {
 /// Says what the compactions of a plan do, as a label and a sentence.
 pub(crate) fn compaction_effect(plan: &RecoveryPlan) -> (&'static str, String) {
     let logs = plan.compactions();
-    let count = compacted_count_text(plan);
+    let object = compacted_partitions_text(plan);
+    // A compaction without an end offset only finishes an interrupted job.
     if logs.iter().all(|(_, log)| log.compaction_end().is_none()) {
-        return ("Finishes", format!("The interrupted compaction of {count}, with the records in the state dir."));
+        return ("Finishes", format!("The interrupted compaction of {object}, with the records in the state dir."));
     }
     let partitions = logs.iter().filter_map(|(_, log)| log.topic_partition.as_ref());
     let topics: BTreeSet<&str> = partitions.map(|partition| partition.topic.as_str()).collect();
-    let text = if logs.len() == 1 { count } else { format!("{count} of {}", short_list(topics, MAX_TOPICS)) };
+    let text = if logs.len() == 1 { object } else { format!("{object} of {}", short_list(topics, MAX_TOPICS)) };
     ("Compacts", with_period(&text))
 }
 
-/// Returns what a row loses, and what follows from it.
 pub(super) fn compaction_details(partition: &TopicPartition, compaction: &Compaction) -> (String, String) {
     if compaction.rewrites.is_empty() {
         return ("nothing".to_owned(), format!("the records of {partition} are back from the state dir"));
@@ -191,25 +190,26 @@ pub(super) fn compaction_details(partition: &TopicPartition, compaction: &Compac
     (loses, "each key has its newest value, and the log end offset stays".to_owned())
 }
 
-/// Says why the `unselected` compactions do not make up for a shortfall. The text follows a colon.
+/// Says why the `unselected` compactions do not make up for a shortfall: `--also compaction` was not given, or even the
+/// easiest one lacks the space for its copy. The text follows a colon.
 pub(crate) fn unselected_compactions_text(unselected: &[&Remedy], is_allowed: bool) -> Option<String> {
-    let easiest = unselected.iter().min_by_key(|remedy| remedy.lacks())?;
-    let RemedyAction::Compact { partition, compaction, lacks, .. } = &easiest.action else {
+    let easiest = unselected.iter().min_by_key(|remedy| remedy.missing_room())?;
+    let RemedyAction::Compact { partition, compaction, missing_room, .. } = &easiest.action else {
         return None;
     };
     if !is_allowed {
         let freed = bytes(unselected.iter().map(|remedy| remedy.freed).sum());
         return Some(format!("compacting would free {freed} or more, but that needs --also compaction."));
     }
-    if *lacks == 0 {
+    if *missing_room == 0 {
         return None;
     }
     Some(format!(
         "compacting {partition} would free {}, but the records that stay need {} more on this volume, or {} in a state \
          dir on another disk (--state-dir DIR).",
         bytes(easiest.freed),
-        bytes(*lacks),
-        bytes(CompactionNeed::of(&compaction.rewrites).staged)
+        bytes(*missing_room),
+        bytes(CompactionNeed::for_rewrites(&compaction.rewrites).on_other_volume)
     ))
 }
 

@@ -1,9 +1,10 @@
-//! Describes what an offline plan, one for the files of a stopped broker, changes. `account` words the lost records.
+//! Describes what an offline plan, one for the files of a stopped broker, changes. One sentence sums up the plan before
+//! and after it is applied, and a few labelled lines give its effects. `account` describes the lost records.
 //!
-//! One sentence sums up the plan before and after it is applied, and a few labelled lines give its effects. Salvages,
-//! repairs of the metadata log and evacuations each have their own words.
 //! A *salvage* repairs or drops only the damaged batches of a partition. An *evacuation* copies a log dir off a failing
-//! disk. `Mend` repairs small files and owners, and `Ask` marks a partition whose repair the operator must choose.
+//! disk. A `Mend` plan repairs small files and owners, or records that the operator accepts a loss.
+//! The verdict `Ask` means that Kafka would delete valid records, and is `accepted` once the operator has chosen a
+//! repair.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -19,16 +20,19 @@ use crate::present::balance::move_text;
 use crate::present::cleanup::{short_dir, summary};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
-use crate::present::partition_text::{MAX_NAMES, names_text};
-use crate::present::plan_line::{PlanLine, Tone, first_few, line};
+use crate::present::partition_text::{MAX_NAMES, names_text, partition_count};
+use crate::present::plan_line::{PlanLine, Tone, first_sentences, line};
 use crate::present::recovery;
 use crate::present::text::{self, bytes, plural, sentence, with_period};
 use crate::terms::{CommandLine, Order};
 
+/// A summary describes this many moves and counts the rest.
+const MAX_MOVES: usize = 4;
+
 /// Returns what a plan would do, or why it does nothing.
 pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
     if !has_work(plan) {
-        return nothing_to_do(plan);
+        return nothing_to_do_text(plan);
     }
     let effect = MainEffect::of(plan);
     format!("Plan {} will {} {}.", short_hash(hash), effect.verb, effect.object)
@@ -36,7 +40,7 @@ pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
 
 /// Returns what a cleanup has freed, without a final period.
 pub(crate) fn freed_text(planned: u64, measured: Option<u64>) -> String {
-    /// The file system's own bookkeeping explains a difference of this many bytes.
+    /// The file system's own bookkeeping explains a shortfall of this many bytes, plus a tenth of the planned size.
     const TOLERANCE: u64 = 64 << 10;
     match measured {
         None => format!("Freed about {}", bytes(planned)),
@@ -53,7 +57,7 @@ pub(crate) fn freed_text(planned: u64, measured: Option<u64>) -> String {
 }
 
 /// Returns what an apply did that ran to its end. `freed` is what the job measured.
-pub(crate) fn result(plan: &RecoveryPlan, freed: Option<u64>) -> String {
+pub(crate) fn result_text(plan: &RecoveryPlan, freed: Option<u64>) -> String {
     if plan.act == PlanKind::CleanUp && plan.undoes.is_none() {
         return with_period(&freed_text(PlanSummary::of(plan).freed_bytes, freed));
     }
@@ -64,6 +68,7 @@ pub(crate) fn result(plan: &RecoveryPlan, freed: Option<u64>) -> String {
 /// The main effect of a plan, as the parts of a sentence.
 struct MainEffect {
     verb: &'static str,
+    /// The verb in the past tense, capitalized.
     past: &'static str,
     object: String,
 }
@@ -88,17 +93,17 @@ impl MainEffect {
             Verdict::Move(relocation) => Some(format!(" to {}", relocation.to.display())),
             _ => None,
         });
-        let target = target.unwrap_or_default();
+        let to_target = target.unwrap_or_default();
         match plan.act {
             PlanKind::Recover => effect("recover", "Recovered", partitions),
             PlanKind::Salvage => effect("salvage", "Salvaged", partitions),
-            PlanKind::Truncate => effect("truncate", "Truncated", partitions + &target),
+            PlanKind::Truncate => effect("truncate", "Truncated", partitions + &to_target),
             PlanKind::Move if let Some(evacuation) = plan.evacuation() => {
-                let count = plural(evacuation.copies().count() as u64, "partition", "partitions");
+                let count = partition_count(evacuation.copies().count());
                 effect("copy", "Copied", format!("{count} off {}", evacuation.source.path.display()))
             }
             PlanKind::Move if plan.is_balance() => effect("move", "Moved", partitions),
-            PlanKind::Move => effect("move", "Moved", partitions + &target),
+            PlanKind::Move => effect("move", "Moved", partitions + &to_target),
             PlanKind::CleanUp => effect("free", "Freed", bytes(PlanSummary::of(plan).freed_bytes)),
             PlanKind::Metadata(method) => metadata_effect(plan, method),
             PlanKind::Mend if plan.accepts_losses() => {
@@ -118,15 +123,15 @@ impl MainEffect {
     }
 }
 
-fn nothing_to_do(plan: &RecoveryPlan) -> String {
-    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
-    let mut findings = of_dirs.chain(plan.partitions().flat_map(|log| &log.findings));
+fn nothing_to_do_text(plan: &RecoveryPlan) -> String {
+    let dir_findings = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
+    let mut findings = dir_findings.chain(plan.partitions().flat_map(|log| &log.findings));
     if let Some(finding) = findings.find(|finding| finding.code == FindingCode::NoEffect) {
         return finding.text.clone();
     }
     let text = match plan.act {
         _ if plan.undoes.is_some() => "Nothing to undo.",
-        PlanKind::Recover if PlanSummary::of(plan).left() > 0 => "The plan changes nothing.",
+        PlanKind::Recover if PlanSummary::of(plan).unresolved_partitions() > 0 => "The plan changes nothing.",
         PlanKind::Recover => "Nothing to recover.",
         PlanKind::Salvage if salvage_loses_records(plan) => {
             "Records are missing, and this salvage cannot bring them back."
@@ -146,58 +151,60 @@ fn nothing_to_do(plan: &RecoveryPlan) -> String {
 }
 
 /// Returns a sentence for each reason why partitions stay unchanged.
-pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
-    let names = |matches: fn(&Verdict) -> bool| {
+pub(crate) fn unresolved_sentences(plan: &RecoveryPlan) -> Vec<String> {
+    let names_with = |matches: fn(&Verdict) -> bool| {
         let logs = plan.partitions().filter(|log| matches(&log.verdict));
         // A partition can be in two log dirs.
         let mut seen = HashSet::new();
         let names: Vec<&str> = logs.map(|log| log.dir_name.as_str()).filter(|name| seen.insert(*name)).collect();
         (!names.is_empty()).then(|| names_text(&names))
     };
-    let undecided = names(|verdict| matches!(verdict, Verdict::Ask(ask) if !ask.accepted))
+    let undecided = names_with(|verdict| matches!(verdict, Verdict::Ask(ask) if !ask.accepted))
         .map(|names| format!("krescue leaves {names} unchanged until you choose a repair."));
-    let refused = names(|verdict| matches!(verdict, Verdict::Refused { .. })).map(|names| match plan.act {
+    let refused = names_with(|verdict| matches!(verdict, Verdict::Refused { .. })).map(|names| match plan.act {
         PlanKind::Recover => format!("Kafka cannot load {names}, and this plan does not fix that."),
         _ if plan.evacuation().is_some() => format!("This plan does not copy {names}."),
         _ => format!("krescue cannot change {names} safely."),
     });
-    let unreadable = names(|verdict| matches!(verdict, Verdict::Unreadable { .. }))
+    let unreadable = names_with(|verdict| matches!(verdict, Verdict::Unreadable { .. }))
         .map(|names| format!("krescue could not read {names}."));
     [undecided, refused, unreadable].into_iter().flatten().collect()
 }
 
 /// Returns the log end offset of the partition that `plan` truncates, as a sentence.
-pub(crate) fn new_log_end(plan: &RecoveryPlan) -> Option<String> {
+pub(crate) fn new_log_end_text(plan: &RecoveryPlan) -> Option<String> {
     let log = plan.partitions().find(|log| matches!(log.verdict, Verdict::Truncate(_)))?;
     let end = text::offset(log.log_end_offset?);
     Some(with_period(&format!("The log end offset of {} is now {end}", log.dir_name)))
 }
 
 /// Returns what a plan changes, in a few labelled lines.
-pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
+pub(super) fn effect_lines(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let row = |label, text: String| vec![line(label, Tone::Plain, text)];
+    if !has_work(plan) {
+        return row("Changes", nothing_to_do_text(plan));
+    }
     match plan.act {
-        _ if !has_work(plan) => row("Changes", nothing_to_do(plan)),
-        _ if plan.undoes.is_some() => undo(plan),
-        PlanKind::CleanUp => cleanup(plan),
+        _ if plan.undoes.is_some() => undo_lines(plan),
+        PlanKind::CleanUp => cleanup_lines(plan),
         PlanKind::Mend if plan.accepts_losses() => {
             row("Changes", "Records your decision, so that the verdict allows the start.".to_owned())
         }
-        PlanKind::Mend => row("Fixes", fixes(plan)),
-        PlanKind::Metadata(_) => metadata_repair(plan),
-        PlanKind::Move if let Some(evacuation) = plan.evacuation() => evacuation_effect(evacuation),
-        PlanKind::Move => row("Moves", moves(plan)),
+        PlanKind::Mend => row("Fixes", fixes_text(plan)),
+        PlanKind::Metadata(_) => metadata_repair_lines(plan),
+        PlanKind::Move if let Some(evacuation) = plan.evacuation() => evacuation_lines(evacuation),
+        PlanKind::Move => row("Moves", moves_text(plan)),
         PlanKind::Recover | PlanKind::Truncate | PlanKind::Salvage => {
-            let roundings = plan.partitions().filter_map(rounding);
-            let roundings = roundings.map(|text| line("Log end", Tone::Warn, text));
-            roundings.chain(repairs(plan)).collect()
+            let roundings = plan.partitions().filter_map(rounding_text).map(|text| line("Log end", Tone::Warn, text));
+            roundings.chain(repairs_line(plan)).collect()
         }
     }
 }
 
-fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
-    let names = names_where(plan, |log| !log.is_outside());
-    let names: Vec<String> = names.into_iter().map(short_dir).collect();
+/// Describes a cleanup, starting with the freed size. An *outside* entry of the plan is a directory that is no
+/// partition: it holds files that are not Kafka's, or the backup of an earlier plan.
+fn cleanup_lines(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    let names: Vec<String> = names_where(plan, |log| !log.is_outside()).into_iter().map(short_dir).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let freed = bytes(PlanSummary::of(plan).freed_bytes);
     let freed = match names.as_slice() {
@@ -210,10 +217,10 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
         lines.push(line(label, Tone::Plain, text));
     }
     if plan.has_move() {
-        lines.push(line("Moves", Tone::Plain, first_few(&move_sentences(plan), 4)));
+        lines.push(line("Moves", Tone::Plain, first_sentences(&move_sentences(plan), MAX_MOVES)));
     }
-    let others = plan.partitions().filter(|log| log.is_outside() && log.purged_plan().is_none());
-    let files = others.flat_map(|log| log.steps.iter().map(|step| format!("{}{}", log.dir_name, step.file)));
+    let outside_dirs = plan.partitions().filter(|log| log.is_outside() && log.purged_plan().is_none());
+    let files = outside_dirs.flat_map(|log| log.steps.iter().map(|step| format!("{}{}", log.dir_name, step.file)));
     let files: Vec<String> = files.collect();
     if !files.is_empty() {
         let (verb, to) = if plan.keeps_backup() { ("Moves", " to the backup") } else { ("Deletes", "") };
@@ -229,10 +236,10 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     lines
 }
 
-fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
+fn metadata_repair_lines(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let effect = MainEffect::of(plan);
     let mut lines = vec![line("Repairs", Tone::Plain, sentence(&format!("{} {}", effect.verb, effect.object)))];
-    if let count @ 1.. = restored_strays(plan) {
+    if let count @ 1.. = restored_stray_count(plan) {
         let strays = plural(count, "stray partition", "stray partitions");
         lines.push(line("Restores", Tone::Good, with_period(&strays)));
     }
@@ -240,7 +247,7 @@ fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
 }
 
 /// Returns what a repair of the metadata log cannot restore, and what the operator must do about it.
-pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
+pub(super) fn metadata_caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let is_repair = matches!(plan.act, PlanKind::Metadata(_)) && plan.undoes.is_none();
     if !is_repair {
         return Vec::new();
@@ -259,7 +266,7 @@ pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
     lines
 }
 
-fn undo(plan: &RecoveryPlan) -> Vec<PlanLine> {
+fn undo_lines(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let restores = match names_where(plan, PartitionPlan::is_changed).as_slice() {
         [] => "The log dirs' own files, as they were before that plan.".to_owned(),
         names => format!("The files of {} and the checkpoints, as they were before that plan.", names_text(names)),
@@ -269,7 +276,7 @@ fn undo(plan: &RecoveryPlan) -> Vec<PlanLine> {
 }
 
 /// Explains why a truncation deletes more than was asked for.
-pub(crate) fn rounding(log: &PartitionPlan) -> Option<String> {
+pub(crate) fn rounding_text(log: &PartitionPlan) -> Option<String> {
     let Verdict::Truncate(cut) = &log.verdict else {
         return None;
     };
@@ -289,23 +296,23 @@ pub fn shortens(plan: &PartitionPlan) -> bool {
     })
 }
 
-fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
+/// Sums up the repairs of a recovery or a salvage. Returns `None` if there are none.
+fn repairs_line(plan: &RecoveryPlan) -> Option<PlanLine> {
     let is_recovered = |log: &PartitionPlan| log.verdict == Verdict::Recover;
     let trimmed = names_where(plan, |log| is_recovered(log) && shortens(log));
     let rebuilt = names_where(plan, |log| is_recovered(log) && !shortens(log));
-    let salvages: Vec<_> =
-        salvaged(plan).map(|(log, salvage)| format!("{}: {}", log.dir_name, salvage_repairs_text(salvage))).collect();
+    let salvages: Vec<_> = salvaged_partitions(plan)
+        .map(|(log, salvage)| format!("{}: {}", log.dir_name, salvage_repairs_text(salvage)))
+        .collect();
     let mut sentences = Vec::new();
     if !salvages.is_empty() {
-        sentences.push(first_few(&salvages, MAX_NAMES));
+        sentences.push(first_sentences(&salvages, MAX_NAMES));
     }
     if !trimmed.is_empty() {
-        let names = names_text(&trimmed);
-        sentences.push(format!("Trims the invalid end of {names}, as Kafka would."));
+        sentences.push(format!("Trims the invalid end of {}, as Kafka would.", names_text(&trimmed)));
     }
     if !rebuilt.is_empty() {
-        let names = names_text(&rebuilt);
-        sentences.push(format!("Updates the indexes and snapshots of {names}."));
+        sentences.push(format!("Updates the indexes and snapshots of {}.", names_text(&rebuilt)));
     }
     let mut steps = plan.partitions().flat_map(|log| &log.steps);
     if steps.any(|step| matches!(PartitionFile::parse(&step.file), PartitionFile::Deleted)) {
@@ -316,8 +323,8 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
 
 /// Returns the last part of a log dir's path, unless another log dir of the plan has the same.
 pub(crate) fn dir_label(plan: &RecoveryPlan, path: &Path) -> String {
-    let same = plan.log_dirs.iter().filter(|dir| dir.path.file_name() == path.file_name());
-    let name = if same.count() == 1 { path.file_name() } else { None };
+    let same_name = plan.log_dirs.iter().filter(|dir| dir.path.file_name() == path.file_name());
+    let name = if same_name.count() == 1 { path.file_name() } else { None };
     name.map_or(path, Path::new).display().to_string()
 }
 
@@ -335,34 +342,33 @@ fn move_sentences(plan: &RecoveryPlan) -> Vec<String> {
     sentences
 }
 
-fn moves(plan: &RecoveryPlan) -> String {
-    let sentences = move_sentences(plan);
+fn moves_text(plan: &RecoveryPlan) -> String {
     let freed = match PlanSummary::of(plan).freed_bytes {
         0 => String::new(),
         bytes => format!(" That frees {} on the old volume.", text::bytes(bytes)),
     };
-    first_few(&sentences, 4) + &freed
+    first_sentences(&move_sentences(plan), MAX_MOVES) + &freed
 }
 
-fn fixes(plan: &RecoveryPlan) -> String {
-    let of_dirs = plan.log_dirs.iter().flat_map(|dir| {
+fn fixes_text(plan: &RecoveryPlan) -> String {
+    let dir_fixes = plan.log_dirs.iter().flat_map(|dir| {
         let label = dir_label(plan, &dir.path);
-        dir.mends.iter().map(move |fix| format!("{label}: {} ({}).", recovery::repair(fix), fix.reason()))
+        dir.mends.iter().map(move |fix| format!("{label}: {} ({}).", recovery::repair_text(fix), fix.reason()))
     });
-    let of_partitions = plan.partitions().filter(|log| log.is_changed()).flat_map(|log| {
+    let partition_fixes = plan.partitions().filter(|log| log.is_changed()).flat_map(|log| {
         let name = &log.dir_name;
-        log.steps.iter().map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
+        log.steps.iter().map(move |step| format!("{name}: {} ({}).", recovery::step_text(step), step.reason))
     });
-    first_few(&of_dirs.chain(of_partitions).collect::<Vec<_>>(), MAX_NAMES)
+    first_sentences(&dir_fixes.chain(partition_fixes).collect::<Vec<_>>(), MAX_NAMES)
 }
 
 /// Returns one line about the partitions that the plan leaves unrepaired, the worst first.
-pub(super) fn remains(plan: &RecoveryPlan) -> Option<PlanLine> {
+pub(super) fn remains_line(plan: &RecoveryPlan) -> Option<PlanLine> {
     let mut problems: Vec<_> = plan.partitions().filter_map(remaining_problem).collect();
     problems.order_by_key(|problem| problem.tone != Tone::Danger);
     let tone = problems.first()?.tone;
     let sentences: Vec<_> = problems.into_iter().map(|problem| problem.text).collect();
-    Some(line("Remains", tone, first_few(&sentences, 2)))
+    Some(line("Remains", tone, first_sentences(&sentences, 2)))
 }
 
 /// Describes why a partition stays unchanged. The loss account has the records that this costs.
@@ -374,24 +380,25 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
         Verdict::Unreadable { cause } => Some(with_period(&format!("{name} cannot be read: {cause}"))),
         _ => None,
     };
-    let tone = blocker.as_ref().map_or(Tone::Warn, |_| Tone::Danger);
+    let tone = if blocker.is_some() { Tone::Danger } else { Tone::Warn };
     let refusals = log.findings.iter().filter(|finding| finding.code == FindingCode::DecisionRefused);
-    let all = blocker.into_iter().chain(refusals.map(|refusal| refusal.text.clone())).collect::<Vec<_>>();
-    (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
+    let sentences = blocker.into_iter().chain(refusals.map(|refusal| refusal.text.clone())).collect::<Vec<_>>();
+    (!sentences.is_empty()).then(|| line("Remains", tone, sentences.join(" ")))
 }
 
 /// Explains how much Kafka scans at the next startup. That depends on the plan's `--hand-over` mode: whether it leaves
 /// the recovery points (`None`), updates them (`Verify`), or also writes the clean shutdown marker (`Clean`).
-pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
+pub(super) fn next_startup_lines(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    // Only a recovery and a truncation have a hand-over, and only they always need the Kafka version.
     if plan.undoes.is_some() || !plan.act.always_needs_kafka_version() {
         return Vec::new();
     }
-    let unmarked = plan.log_dirs.iter().filter(|dir| misses_clean_marker(plan, dir));
-    let unmarked: Vec<_> = unmarked.map(|dir| dir_label(plan, &dir.path)).collect();
+    let unmarked_dirs = plan.log_dirs.iter().filter(|dir| misses_clean_marker(plan, dir));
+    let unmarked_dirs: Vec<_> = unmarked_dirs.map(|dir| dir_label(plan, &dir.path)).collect();
     let reread = reread_bytes(plan);
     let size = bytes(reread);
-    let (tone, text) = if !unmarked.is_empty() {
-        let dirs = unmarked.join(" or ");
+    let (tone, text) = if !unmarked_dirs.is_empty() {
+        let dirs = unmarked_dirs.join(" or ");
         let others = if reread == 0 { String::new() } else { format!(", and {size} of the others") };
         let text = format!(
             "Kafka scans only the partitions that stay unrecovered{others}. They rule out a clean shutdown marker in \
@@ -413,11 +420,10 @@ pub(crate) fn reread_bytes(plan: &RecoveryPlan) -> u64 {
     let unmarked = dirs.filter(|dir| plan.act == PlanKind::Recover && dir.hand_over == HandOver::Verify);
     let logs = unmarked.flat_map(|dir| &dir.partitions);
     logs.filter(|log| log.verdict.reaches_end() && !matches!(DirName::parse(&log.dir_name), DirName::Delete(_)))
-        .filter_map(|log| Some(log.final_segment()?.1))
+        .filter_map(|log| log.final_segment().map(|(_, len)| len))
         .sum()
 }
 
-/// Describes how much Kafka reads at the next startup.
 pub(crate) fn startup_text(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "Kafka repeats the whole recovery, because the recovery points stay as they are.",
@@ -426,31 +432,35 @@ pub(crate) fn startup_text(hand_over: HandOver) -> &'static str {
     }
 }
 
-/// Returns the names of the changed partitions that match.
+/// Returns the names of the partitions that have steps and match.
 fn names_where(plan: &RecoveryPlan, matches: impl Fn(&PartitionPlan) -> bool) -> Vec<&str> {
     let logs = plan.partitions().filter(|log| !log.steps.is_empty() && matches(log));
     logs.map(|log| log.dir_name.as_str()).collect()
 }
 
-pub(crate) fn salvaged(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionPlan, &Salvage)> {
+pub(crate) fn salvaged_partitions(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionPlan, &Salvage)> {
     plan.partitions().filter_map(|log| Some((log, log.verdict.salvage()?)))
 }
 
 /// Checks whether records stay lost after the salvages of a plan.
 pub(crate) fn salvage_loses_records(plan: &RecoveryPlan) -> bool {
     let mut findings = plan.partitions().flat_map(|log| &log.findings);
-    plan.act == PlanKind::Salvage && findings.any(|finding| finding.code == FindingCode::SegmentMissing)
-        || salvaged(plan).any(|(_, salvage)| salvage.lost_records() > 0)
+    let misses_segment =
+        plan.act == PlanKind::Salvage && findings.any(|finding| finding.code == FindingCode::SegmentMissing);
+    misses_segment || salvaged_partitions(plan).any(|(_, salvage)| salvage.lost_records() > 0)
 }
 
 /// Checks whether a salvage of the plan aborts a transaction whose outcome is unknown.
 pub(super) fn salvage_hides_records(plan: &RecoveryPlan) -> bool {
-    let mut markers = salvaged(plan).flat_map(|(_, salvage)| salvage.markers());
+    let mut markers = salvaged_partitions(plan).flat_map(|(_, salvage)| salvage.markers());
     markers.any(|marker| marker.hidden_records.is_some())
 }
 
 /// Says what the repairs of a salvage do, as a sentence: `Corrects 1 batch and drops 2 damaged ranges.`
 pub(crate) fn salvage_repairs_text(salvage: &Salvage) -> String {
+    if salvage.rewrites.is_empty() {
+        return "Lists the aborted transactions in the transaction index again.".to_owned();
+    }
     let mut copied = 0;
     let mut corrected = 0;
     let mut dropped = 0;
@@ -473,9 +483,7 @@ pub(crate) fn salvage_repairs_text(salvage: &Salvage) -> String {
     ];
     let parts = parts.into_iter().filter(|(_, count, ..)| *count > 0);
     let parts: Vec<_> = parts.map(|(verb, count, one, many)| format!("{verb} {}", plural(count, one, many))).collect();
-    if salvage.rewrites.is_empty() {
-        return "Lists the aborted transactions in the transaction index again.".to_owned();
-    } else if parts.is_empty() {
+    if parts.is_empty() {
         return "Rewrites a segment that has bad sectors.".to_owned();
     }
     sentence(&parts.join(", "))
@@ -494,7 +502,7 @@ fn metadata_effect(plan: &RecoveryPlan, method: MetadataMethod) -> MainEffect {
         MetadataMethod::Rebuild => ("rebuild", "Rebuilt", "the metadata log from the partition dirs"),
         MetadataMethod::SingleVoter => ("rewrite", "Rewrote", "the metadata log for a quorum of only this node"),
         MetadataMethod::RestoreStrays => {
-            let strays = plural(restored_strays(plan), "stray partition", "stray partitions");
+            let strays = plural(restored_stray_count(plan), "stray partition", "stray partitions");
             return MainEffect { verb: "restore", past: "Restored", object: strays };
         }
     };
@@ -502,12 +510,12 @@ fn metadata_effect(plan: &RecoveryPlan, method: MetadataMethod) -> MainEffect {
 }
 
 /// Counts the `-stray` dirs that `plan` renames back.
-fn restored_strays(plan: &RecoveryPlan) -> u64 {
+fn restored_stray_count(plan: &RecoveryPlan) -> u64 {
     let repairs = plan.log_dirs.iter().flat_map(|dir| &dir.mends);
     repairs.filter(|repair| repair.name().ends_with("-stray")).count() as u64
 }
 
-/// Returns the label, the tone and the explanation of a method's risk. `harmless` labels one that loses nothing.
+/// Returns the label, the tone and the explanation of a method's risk. `harmless` is the label if it loses nothing.
 pub(crate) fn metadata_risk(method: MetadataMethod, harmless: &'static str) -> (&'static str, Tone, &'static str) {
     match method.class() {
         Class::C => (
@@ -519,30 +527,30 @@ pub(crate) fn metadata_risk(method: MetadataMethod, harmless: &'static str) -> (
     }
 }
 
-fn evacuation_effect(plan: Evacuation<'_>) -> Vec<PlanLine> {
-    let moves = || plan.copies().filter_map(|(log, _)| log.verdict.relocation());
+fn evacuation_lines(evacuation: Evacuation<'_>) -> Vec<PlanLine> {
+    let moves = || evacuation.copies().filter_map(|(log, _)| log.verdict.relocation());
     let mut sentences = Vec::new();
-    for target in plan.targets() {
-        let here = || moves().filter(|moved| moved.to == target);
-        let count = here().count() as u64;
-        let size = here().map(|moved| moved.bytes).sum();
-        let count = (count > 0).then(|| plural(count, "partition", "partitions"));
-        sentences.extend(count.map(|count| format!("{count} ({}) to {}.", bytes(size), target.display())));
+    for target in evacuation.targets() {
+        let to_target = || moves().filter(|moved| moved.to == target);
+        if let count @ 1.. = to_target().count() {
+            let size = bytes(to_target().map(|moved| moved.bytes).sum());
+            sentences.push(format!("{} ({size}) to {}.", partition_count(count), target.display()));
+        }
     }
-    let sole = moves().filter(|moved| moved.last_copy).count();
-    if sole > 0 && sole < moves().count() {
-        sentences.push(format!("The {sole} without another in-sync replica come first."));
+    let last_copies = moves().filter(|moved| moved.last_copy).count();
+    if last_copies > 0 && last_copies < moves().count() {
+        sentences.push(format!("The {last_copies} without another in-sync replica come first."));
     }
     let salvage = "If bytes of a segment cannot be read, a second plan salvages the copy and shows what is lost.";
     let mut lines =
         vec![line("Copies", Tone::Plain, sentences.join(" ")), line("Bad sectors", Tone::Plain, salvage.to_owned())];
-    let emptied = plan.others.iter().flat_map(|dir| &dir.mends);
-    let emptied = emptied.filter(|repair| matches!(repair, DirRepair::RenameDir { .. }));
-    if let count @ 1.. = emptied.count() as u64 {
+    let repairs = evacuation.others.iter().flat_map(|dir| &dir.mends);
+    let replaced_dirs = repairs.filter(|repair| matches!(repair, DirRepair::RenameDir { .. }));
+    if let count @ 1.. = replaced_dirs.count() as u64 {
         let copies = plural(count, "empty partition", "empty partitions");
         let text = format!("{copies} that Kafka created when the disk failed.");
         lines.push(line("Replaces", Tone::Plain, text));
     }
-    lines.push(line("Afterwards", Tone::Warn, plan.config.to_owned()));
+    lines.push(line("Afterwards", Tone::Warn, evacuation.config_change.to_owned()));
     lines
 }

@@ -13,7 +13,6 @@ use crate::terms::{Offset, Order};
 /// The state of a partition in relation to its plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PartitionPlanState {
-    /// The plan has not been applied.
     Planned,
     /// The partition is in its planned final state.
     Finished,
@@ -24,6 +23,7 @@ pub(crate) enum PartitionPlanState {
 impl PartitionPlanState {
     /// Returns the state of a partition after `--apply` found nothing to apply.
     pub(crate) fn without_job(log: &PartitionPlan) -> Self {
+        // `reaches_end` is false if the plan leaves the partition unrecovered, for example without a decision.
         if log.verdict.reaches_end() { Self::Finished } else { Self::Unfinished }
     }
 }
@@ -31,26 +31,21 @@ impl PartitionPlanState {
 /// Returns the log start offset and the log end offset of a partition.
 ///
 /// A plan has the offsets of the final state, so they are unknown for a partition that does not get there.
-pub(crate) fn known_ends(log: &PartitionPlan, reached: PartitionPlanState) -> [Option<Offset>; 2] {
+pub(crate) fn known_start_and_end(log: &PartitionPlan, state: PartitionPlanState) -> [Option<Offset>; 2] {
     let is_undecided = matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
-    let is_unfinished = reached == PartitionPlanState::Unfinished && log.verdict != Verdict::Nothing;
+    let is_unfinished = state == PartitionPlanState::Unfinished && log.verdict != Verdict::Nothing;
     if is_undecided || is_unfinished { [None, None] } else { [log.log_start_offset, log.log_end_offset] }
 }
 
-/// Checks whether a log dir cannot be marked as clean although that was requested, because a partition stays unrecovered.
+/// Checks whether an unrecovered partition prevents the clean shutdown marker that was requested for a log dir.
 pub(crate) fn misses_clean_marker(plan: &RecoveryPlan, dir: &LogDirPlan) -> bool {
     plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify
 }
 
 /// Returns the requested hand-over, or the weaker one that a log dir gets in its place.
 pub(crate) fn reached_hand_over(plan: &RecoveryPlan) -> HandOver {
-    let weaker = plan.log_dirs.iter().find(|dir| misses_clean_marker(plan, dir));
-    weaker.map_or(plan.hand_over, |dir| dir.hand_over)
-}
-
-/// Checks whether an apply changes files of this partition.
-pub(crate) fn is_changed(log: &PartitionPlan) -> bool {
-    log.verdict.is_applied() && !log.steps.is_empty()
+    let unmarked = plan.log_dirs.iter().find(|dir| misses_clean_marker(plan, dir));
+    unmarked.map_or(plan.hand_over, |dir| dir.hand_over)
 }
 
 /// Returns the partitions that the plan changes, with their log dirs. Those that get shorter come first.
@@ -66,9 +61,9 @@ pub(crate) fn has_steps(plan: &RecoveryPlan) -> bool {
     plan.partitions().any(PartitionPlan::is_changed) || plan.log_dirs.iter().any(|dir| !dir.mends.is_empty())
 }
 
-/// Checks whether an apply changes anything.
+/// Checks whether an apply changes anything, even if that is only a checkpoint or a shutdown marker.
 pub(crate) fn has_work(plan: &RecoveryPlan) -> bool {
-    let marks =
+    let changes_own_files =
         |dir: &LogDirPlan| dir.recovery_points.is_some() || dir.hand_over == HandOver::Clean || dir.undo.is_some();
-    has_steps(plan) || plan.log_dirs.iter().any(marks)
+    has_steps(plan) || plan.log_dirs.iter().any(changes_own_files)
 }

@@ -1,9 +1,10 @@
 //! Describes what a plan for a stopped broker does to one partition. The partition's `Verdict` is the kind of change.
 //! `Ask` means that Kafka would delete valid records, so that the operator must choose a repair.
+//! `Mend` repairs small files or owners, and `TakeBack` undoes an earlier plan.
 
 use super::effect::salvage_repairs_text;
-use super::repair_options::cut_of;
-use super::{PartitionPlanState, known_ends};
+use super::repair_options::cut_records_and_bytes;
+use super::{PartitionPlanState, known_start_and_end};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{DeletionCost, DeletionTotals};
 use crate::plan::{LossDecision, OnLoss, PartitionPlan, PlanKind, Step, StepAction, Verdict};
@@ -12,14 +13,18 @@ use crate::present::text::{self, bytes, plural, with_period};
 use crate::terms::Order;
 
 /// Describes what will happen to a partition, in sentences that follow its name and a colon.
-pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
+pub(crate) fn planned_text(kind: PlanKind, log: &PartitionPlan) -> String {
+    // An arm that returns early leaves out the sentence about the log end offset.
     let what = match &log.verdict {
-        Verdict::Nothing if act == PlanKind::Salvage && log.log_end_offset.is_some() => "is not repaired.".to_owned(),
+        // A salvage without steps has a log end offset only if a segment is missing, which it could not restore.
+        Verdict::Nothing if kind == PlanKind::Salvage && log.log_end_offset.is_some() => "is not repaired.".to_owned(),
         Verdict::Nothing => "needs no change.".to_owned(),
         Verdict::Recover => "will be recovered.".to_owned(),
         Verdict::Mend => return "will be repaired.".to_owned(),
         Verdict::TakeBack => return "will be restored.".to_owned(),
         Verdict::Truncate(cut) => format!("will be truncated to {}.", cut.asked.label()),
+        // Without an end offset, a compaction only finishes an interrupted job, which had staged a rewritten segment in
+        // the state dir.
         Verdict::Delete(_) if log.is_compaction() && log.compaction_end().is_none() => {
             return "will get a segment back from the state dir.".to_owned();
         }
@@ -37,15 +42,13 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
             return match copied.sum() {
                 0 => format!("will be moved to {to}. No data has to be copied."),
                 // An evacuation leaves the source as it is.
-                size if relocation.freed == 0 => {
-                    format!("will be copied to {to} ({}).", bytes(size))
-                }
+                size if relocation.freed == 0 => format!("will be copied to {to} ({}).", bytes(size)),
                 size => format!("will be moved to {to}. {} will be copied and verified.", bytes(size)),
             };
         }
         Verdict::Salvage(salvage) => format!("will be salvaged. {}", salvage_repairs_text(salvage)),
         Verdict::Ask(ask) => repair_text(log, ask),
-        Verdict::Refused { cause } if act == PlanKind::Recover => {
+        Verdict::Refused { cause } if kind == PlanKind::Recover => {
             return with_period(&format!("stays unchanged, because Kafka cannot load it: {cause}"));
         }
         Verdict::Refused { cause } => return with_period(&format!("stays unchanged: {cause}")),
@@ -55,16 +58,15 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
         Verdict::Skipped { why } => return with_period(&format!("is skipped: {why}")),
     };
     let is_refetched = matches!(&log.verdict, Verdict::Ask(ask) if ask.decided == OnLoss::SetAside);
-    match known_ends(log, PartitionPlanState::Planned) {
-        [_, Some(end)] if !is_refetched => {
-            format!("{what} The log end offset will be {}.", text::offset(end))
-        }
+    match known_start_and_end(log, PartitionPlanState::Planned) {
+        [_, Some(end)] if !is_refetched => format!("{what} The log end offset will be {}.", text::offset(end)),
         _ => what,
     }
 }
 
+/// Describes the chosen repair and names its `--decide` value, or says that a decision is missing.
 fn repair_text(log: &PartitionPlan, ask: &LossDecision) -> String {
-    let loss = match cut_of(log) {
+    let loss = match cut_records_and_bytes(log) {
         (count, size @ 1..) => format!("{} ({})", count_text(count), bytes(size)),
         _ => format!("{} of damaged records", bytes(ask.lost_bytes)),
     };
@@ -72,9 +74,7 @@ fn repair_text(log: &PartitionPlan, ask: &LossDecision) -> String {
         OnLoss::Leave => "keeps its damage, and no record is deleted (leave).".to_owned(),
         OnLoss::CutHere => format!("will lose {loss} and keep its later segments (cut-here)."),
         OnLoss::SetAside => "will leave the log dir and be replaced by the leader's log (set-aside).".to_owned(),
-        _ if ask.accepted => {
-            format!("will lose {loss}, as it would if Kafka started (like-kafka).")
-        }
+        _ if ask.accepted => format!("will lose {loss}, as it would if Kafka started (like-kafka)."),
         _ => format!("needs a decision. Kafka would delete {loss}."),
     }
 }
@@ -94,18 +94,18 @@ fn deletion_text(deletion: &DeletionTotals) -> String {
     format!("deleting {what} will free {}.", bytes(deletion.freed))
 }
 
-/// Sums up steps in the imperative: `truncate 1 segment, write 3 files`.
+/// Sums up the file operations of several partitions in the imperative: `truncate 1 segment, write 3 files`.
 pub(crate) fn steps_text<'a>(steps: impl IntoIterator<Item = &'a [Step]>) -> String {
     let mut counts: Vec<(StepKind, u64)> = Vec::new();
-    for of_partition in steps {
-        // A truncation can shorten one segment twice.
+    for partition_steps in steps {
+        // A truncation can shorten one segment in two steps, and that segment counts once.
         let mut truncated = std::collections::HashSet::new();
-        for step in of_partition {
+        for step in partition_steps {
             let kind = StepKind::of(step);
             if kind == StepKind::TRUNCATE && !truncated.insert(&step.file) {
                 continue;
             }
-            match counts.iter_mut().find(|(known, _)| *known == kind) {
+            match counts.iter_mut().find(|(counted, _)| *counted == kind) {
                 Some((_, count)) => *count += 1,
                 None => counts.push((kind, 1)),
             }

@@ -1,17 +1,18 @@
 //! The repair options of each damaged partition, as both front ends show them. krescue compares them by *trial plans*:
 //! it plans the recovery once with each option, without applying it, and counts what each plan would lose.
 //!
-//! A partition needs a decision if Kafka would delete acknowledged or valid records from it.
+//! The *scan* is the plan made before any choice. In it, a partition needs a decision (`Verdict::Ask`) if Kafka would
+//! delete acknowledged or valid records from it.
 
 use std::path::{Path, PathBuf};
 
 use super::effect::salvage_repairs_text;
 use crate::check::verdict::{StartVerdict, is_refetched};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::loss::{Count, Holders, LossAccount, LossCause, OtherCopies, RecordState};
+use crate::plan::loss::{Count, LossAccount, LossCause, OtherCopies, RecordState, ReplicaHolders};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::account::{self, count_text};
-use crate::present::partition_text::decision;
+use crate::present::partition_text::chosen_repair;
 use crate::present::text::{self, with_period};
 use crate::terms::{Order, TopicPartition};
 
@@ -62,15 +63,15 @@ impl RepairOption {
     }
 
     /// Returns the records that the cluster has lost once the option is applied.
-    pub(crate) fn lost(&self) -> Count {
-        let entries = self.loss.entries.iter();
+    pub(crate) fn lost_records(&self) -> Count {
         // Giving up the whole replica loses nothing, because that is offered only while another replica is in sync.
-        Count::total(entries.filter(|entry| entry.is_data_loss() && entry.state != RecordState::Replica))
+        let losses = self.loss.entries.iter().filter(|entry| entry.is_data_loss());
+        Count::total(losses.filter(|entry| entry.state != RecordState::Replica))
     }
 
     /// Returns the loss for a table: `nothing`, `5 records`.
     pub(crate) fn lost_text(&self) -> String {
-        match self.lost() {
+        match self.lost_records() {
             _ if self.outcome.is_err() || self.decision == OnLoss::Ask => String::new(),
             Count::Exact(0) => "nothing".to_owned(),
             Count::Unknown => "unknown".to_owned(),
@@ -90,10 +91,10 @@ pub(crate) fn option_label(option: OnLoss) -> &'static str {
     }
 }
 
-/// Checks whether startup cuts `log` only at damage in its last segment.
+/// Checks whether startup cuts `log` only at damage in its last segment, which Kafka skips only after a clean shutdown.
 fn is_cut_in_last_segment(log: &PartitionPlan) -> bool {
     let last = log.segments.last().map(|segment| segment.base_offset);
-    let mut cuts = log.findings.iter().filter(|finding| finding.is_cut());
+    let mut cuts = log.findings.iter().filter(|finding| finding.removes_bytes());
     cuts.clone().any(|cut| cut.damage.is_some()) && cuts.all(|cut| cut.offset >= last)
 }
 
@@ -104,10 +105,10 @@ fn is_damaged(log: &PartitionPlan) -> bool {
 }
 
 /// A damaged partition of a scan, with its log dir.
-pub(crate) type Damaged<'a> = (&'a Path, &'a PartitionPlan, &'a TopicPartition);
+pub(crate) type DamagedPartition<'a> = (&'a Path, &'a PartitionPlan, &'a TopicPartition);
 
 /// Returns the damaged partitions of `scan`. The one that Kafka would cut the most comes first.
-pub(crate) fn damaged(scan: &RecoveryPlan) -> Vec<Damaged<'_>> {
+pub(crate) fn damaged_partitions(scan: &RecoveryPlan) -> Vec<DamagedPartition<'_>> {
     let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let mut damaged: Vec<_> = logs
         .filter(|(_, log)| is_damaged(log))
@@ -120,14 +121,14 @@ pub(crate) fn damaged(scan: &RecoveryPlan) -> Vec<Damaged<'_>> {
     damaged
 }
 
-/// Returns the options of each partition that has a choice. `tried` has one trial plan for each option. `holders`
+/// Returns the options of each partition that has a choice. `plans` has one trial plan for each option. `holders`
 /// returns what is known about a partition's other replicas, which decides whether deleted records can be refetched.
-pub(crate) fn compare(
-    damaged: &[Damaged<'_>],
-    tried: &[(OnLoss, RecoveryPlan)],
-    holders: &dyn Fn(&TopicPartition) -> Holders,
+pub(crate) fn compare_repairs(
+    damaged: &[DamagedPartition<'_>],
+    plans: &[(OnLoss, RecoveryPlan)],
+    holders: &dyn Fn(&TopicPartition) -> ReplicaHolders,
 ) -> Vec<PartitionRepairs> {
-    let trials = Trials { tried, holders };
+    let trials = TrialPlans { plans, holders };
     let repairs = damaged.iter().filter_map(|&(dir, log, partition)| {
         Some(PartitionRepairs {
             options: trials.options(dir, log)?,
@@ -140,8 +141,8 @@ pub(crate) fn compare(
     repairs.collect()
 }
 
-/// Checks whether `option` is worth a trial.
-pub(crate) fn may_apply(option: OnLoss, scanned: &PartitionPlan) -> bool {
+/// Tries every option for a pending decision, a refetch for a partition that Kafka cannot load, and always a salvage.
+pub(crate) fn is_worth_trial(option: OnLoss, scanned: &PartitionPlan) -> bool {
     matches!(
         (&scanned.verdict, option),
         (Verdict::Ask(_), _) | (_, OnLoss::Salvage) | (Verdict::Refused { .. }, OnLoss::SetAside)
@@ -160,24 +161,24 @@ fn damage_text(log: &PartitionPlan) -> String {
         .map_or_else(|| "Kafka would delete valid records at startup.".to_owned(), |finding| with_period(&finding.text))
 }
 
-struct Trials<'a> {
-    tried: &'a [(OnLoss, RecoveryPlan)],
-    holders: &'a dyn Fn(&TopicPartition) -> Holders,
+struct TrialPlans<'a> {
+    plans: &'a [(OnLoss, RecoveryPlan)],
+    holders: &'a dyn Fn(&TopicPartition) -> ReplicaHolders,
 }
 
-impl Trials<'_> {
+impl TrialPlans<'_> {
     /// Returns the options, best first; `None` if there is nothing to choose.
     fn options(&self, dir: &Path, scanned: &PartitionPlan) -> Option<Vec<RepairOption>> {
-        let trials = self.tried.iter().filter(|(option, _)| may_apply(*option, scanned));
+        let trials = self.plans.iter().filter(|(option, _)| is_worth_trial(*option, scanned));
         let mut options: Vec<RepairOption> = trials
             .filter_map(|(option, plan)| {
                 let logs = &plan.log_dirs.iter().find(|log_dir| log_dir.path == dir)?.partitions;
-                let at = logs.binary_search_by(|log| log.dir_name.cmp(&scanned.dir_name));
-                Some(self.repair(*option, plan, logs.get(at.ok()?)?))
+                let index = logs.binary_search_by(|log| log.dir_name.cmp(&scanned.dir_name)).ok()?;
+                Some(self.evaluate(*option, plan, logs.get(index)?))
             })
             .collect();
-        // `later` says what happens if the operator makes no decision. It is added as the option `OnLoss::Ask`.
-        let later = match &scanned.verdict {
+        // Making no decision is offered too, as the option `OnLoss::Ask`.
+        let if_undecided = match &scanned.verdict {
             Verdict::Ask(_) => "Changes nothing. The broker stays unsafe to start.",
             Verdict::Refused { .. } => {
                 options.retain(|option| option.outcome.is_ok());
@@ -192,35 +193,38 @@ impl Trials<'_> {
             }
             // The damage is at the end and above the high watermark, where any recovery trims it.
             _ => {
-                options.retain(|option| option.outcome.is_ok() && option.lost() == Count::Exact(0));
+                options.retain(|option| option.outcome.is_ok() && option.lost_records() == Count::Exact(0));
                 "The recovery trims the damaged batch, as Kafka would."
             }
         };
-        options.first()?;
+        if options.is_empty() {
+            return None;
+        }
         let loss = LossAccount::of_log(scanned, self.holders);
         // If Kafka would refetch all that it truncates, `SetAside` loses ties: refetching the whole replica is slower.
         let needs_only_end = is_refetched(scanned, &loss);
-        options.push(RepairOption { decision: OnLoss::Ask, loss, outcome: Ok(later.to_owned()), needs_marker: false });
+        let outcome = Ok(if_undecided.to_owned());
+        options.push(RepairOption { decision: OnLoss::Ask, loss, outcome, needs_marker: false });
         options.order_by_key(|option| (rank(option), needs_only_end && option.decision == OnLoss::SetAside));
         Some(options)
     }
 
     /// Evaluates `option` from its trial `plan`. The option is available only if the planner has followed it for `log`.
-    fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> RepairOption {
+    fn evaluate(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> RepairOption {
         let loss = LossAccount::of_log(log, self.holders);
         let is_refetched = loss.of_cause(LossCause::Plan).any(|entry| entry.other_copies == OtherCopies::Proved);
-        let then = if is_refetched && option != OnLoss::SetAside { " The leader has these records." } else { "" };
-        let is_followed = decision(log) == Some(option);
+        let remark = if is_refetched && option != OnLoss::SetAside { " The leader has these records." } else { "" };
+        let is_followed = chosen_repair(log) == Some(option);
         let needs_marker = !is_followed
             && option == OnLoss::Leave
             && matches!(log.verdict, Verdict::Ask(_))
             && is_cut_in_last_segment(log);
         let outcome = if is_followed {
-            Ok(outcome(option, plan, log) + then)
+            Ok(outcome_text(option, plan, log) + remark)
         } else if needs_marker {
             Err(NEEDS_MARKER.to_owned())
         } else {
-            Err(with_period(&why_not(option, log)))
+            Err(with_period(&refusal_text(option, log)))
         };
         RepairOption { decision: option, loss, outcome, needs_marker }
     }
@@ -228,20 +232,20 @@ impl Trials<'_> {
 
 /// Orders the options: those that repair the partition first, by the valid records and then all records that they lose.
 fn rank(option: &RepairOption) -> impl Ord + use<> {
-    let entries = option.loss.entries.iter().filter(|entry| entry.is_data_loss());
-    let valid = entries.filter(|entry| entry.state == RecordState::Valid);
-    let valid = valid.fold(0_u64, |sum, entry| sum.saturating_add(entry.valid_records.unwrap_or(u64::MAX)));
+    let losses = option.loss.entries.iter().filter(|entry| entry.is_data_loss());
+    let valid = losses.filter(|entry| entry.state == RecordState::Valid);
+    let valid_records = valid.fold(0_u64, |sum, entry| sum.saturating_add(entry.valid_records.unwrap_or(u64::MAX)));
     // A lower bound must not win against the exact count of the same records.
-    let most = match option.lost() {
+    let max_records = match option.lost_records() {
         Count::Exact(records) | Count::AtMost(records) => records,
         Count::AtLeast(_) | Count::Unknown => u64::MAX,
     };
-    let postpones = [OnLoss::Ask, OnLoss::Leave].map(|decision| option.decision == decision);
-    let loss = option.outcome.is_ok().then_some((valid, most));
-    (option.outcome.is_err(), postpones, loss)
+    let loss = option.outcome.is_ok().then_some((valid_records, max_records));
+    (option.outcome.is_err(), option.decision == OnLoss::Ask, option.decision == OnLoss::Leave, loss)
 }
 
-fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
+/// Says what `option` does to `log`, according to its trial `plan`.
+fn outcome_text(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
     let ask = match &log.verdict {
         Verdict::Salvage(salvage) => return salvage_repairs_text(salvage),
         Verdict::Ask(ask) => ask,
@@ -249,32 +253,34 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
     };
     match option {
         OnLoss::SetAside => {
-            let source = ask.replicas.as_ref().map_or_else(String::new, |replicas| {
+            let source = ask.replicas.as_ref().map_or_default(|replicas| {
                 let leader = replicas.leader.filter(|id| Some(*id) != replicas.broker);
                 let leader = leader.map_or("the leader".to_owned(), |id| format!("broker {id}"));
                 format!(" from {leader} (in sync {})", text::recent_age(replicas.as_of, plan.now))
             });
             format!("Kafka copies {}{source}.", text::bytes(ask.lost_bytes))
         }
+        // For `CutHere`, the planner adds a `DecisionTaken` finding if later segments exist and stay.
         OnLoss::CutHere if log.findings.iter().any(|finding| finding.code == FindingCode::DecisionTaken) => {
             "Keeps the later segments. Leaves a gap in the offsets.".to_owned()
         }
         OnLoss::CutHere => "Deletes the rest of the damaged segment.".to_owned(),
         OnLoss::Leave => "Consumers and followers get stuck at the damage.".to_owned(),
         OnLoss::LikeKafka | OnLoss::Salvage | OnLoss::Ask => {
-            let size = text::bytes(cut_of(log).1.max(ask.lost_bytes));
+            let (_, cut_bytes) = cut_records_and_bytes(log);
+            let size = text::bytes(cut_bytes.max(ask.lost_bytes));
             let deleted = match ask.lost_segments {
                 0 => size,
                 count => format!("{size} with {}", text::plural(count, "segment", "segments")),
             };
-            let end = log.log_end_offset.map_or_else(String::new, |end| format!(" New end: {}.", text::offset(end)));
+            let end = log.log_end_offset.map_or_default(|end| format!(" New end: {}.", text::offset(end)));
             format!("Deletes {deleted}.{end}")
         }
     }
 }
 
 /// Returns why the planner did not follow an option.
-fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
+fn refusal_text(option: OnLoss, log: &PartitionPlan) -> String {
     let refusal = log.findings.iter().find(|finding| finding.code == FindingCode::DecisionRefused);
     match (refusal, &log.verdict) {
         (_, Verdict::Ask(ask)) if let (OnLoss::SetAside, Some(why)) = (option, &ask.no_set_aside) => {
@@ -288,15 +294,18 @@ fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
     }
 }
 
-/// Says what startup would delete, if `plan` has open decisions.
-pub(crate) fn start_warning(plan: &RecoveryPlan, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<String> {
-    let is_open = |log: &&PartitionPlan| matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
-    let open = || plan.partitions().filter(is_open);
+/// Says what startup would delete, if a partition of `plan` still needs a decision.
+pub(crate) fn start_warning(
+    plan: &RecoveryPlan,
+    holders: &dyn Fn(&TopicPartition) -> ReplicaHolders,
+) -> Option<String> {
+    let is_undecided = |log: &&PartitionPlan| matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
+    let undecided = || plan.partitions().filter(is_undecided);
     let mut loss = LossAccount::default();
-    loss.merge(open().flat_map(|log| LossAccount::of_log(log, holders).entries));
-    let reason = account::outlook(&loss, None).into_iter().next()?;
-    // Only a check of the whole broker can allow the start.
-    Some(if open().all(|log| is_refetched(log, &loss)) {
+    loss.merge(undecided().flat_map(|log| LossAccount::of_log(log, holders).entries));
+    let reason = account::loss_statements(&loss, None).into_iter().next()?;
+    // If Kafka refetches it all, give no verdict: only a check of the whole broker can say that the start is safe.
+    Some(if undecided().all(|log| is_refetched(log, &loss)) {
         text::sentence(&reason)
     } else {
         format!("{}: {reason}.", StartVerdict::DoNotStart.label())
@@ -304,13 +313,12 @@ pub(crate) fn start_warning(plan: &RecoveryPlan, holders: &dyn Fn(&TopicPartitio
 }
 
 /// Returns the records and the bytes that Kafka or the plan cuts from `log`, as the loss account counts them.
-pub(super) fn cut_of(log: &PartitionPlan) -> (Count, u64) {
-    let loss = LossAccount::of_log(log, &|_| Holders::default());
+pub(super) fn cut_records_and_bytes(log: &PartitionPlan) -> (Count, u64) {
+    let loss = LossAccount::of_log(log, &|_| ReplicaHolders::default());
     let cuts = loss.of_cause(LossCause::Plan).chain(loss.of_cause(LossCause::StartupRecovery));
     (Count::total(cuts.clone()), cuts.map(|entry| entry.bytes).sum())
 }
 
-/// Returns the value of `--decide` for an option.
 pub(crate) fn option_name(option: OnLoss) -> &'static str {
     match option {
         OnLoss::Ask => "ask",

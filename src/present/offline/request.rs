@@ -1,8 +1,6 @@
-//! What the operator asks to have planned for the log dirs of a broker. A *decision* is the repair that the operator
-//! chose for one damaged partition. The *hand-over* is how a recovery leaves a log dir to Kafka: `Verify` updates the
-//! recovery points, and `Clean` also writes the clean shutdown *marker*.
-//!
-//! The command line and the dashboard build the same [`Request`].
+//! What the operator asks to have planned for the log dirs of a broker. The command line and the dashboard build the
+//! same [`Request`]. The *hand-over* is how a recovery leaves a log dir to Kafka: `Verify` updates the recovery points,
+//! and `Clean` also writes the clean shutdown marker.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -49,7 +47,7 @@ pub enum Request {
 impl Request {
     /// Returns the recovery of the whole broker, without decisions.
     pub fn recovery(hand_over: HandOver) -> Self {
-        Self::Recover(RecoverRequest::default().preferring(hand_over))
+        Self::Recover(RecoverRequest::default().with_preferred_hand_over(hand_over))
     }
 
     /// Returns a repair of the metadata log without inputs from other nodes.
@@ -64,7 +62,7 @@ impl Request {
     /// Returns the same recovery or truncation with another hand-over. No other request has one.
     pub(crate) fn with_hand_over(self, hand_over: HandOver) -> Self {
         match self {
-            Self::Recover(recovery) => Self::Recover(recovery.preferring(hand_over)),
+            Self::Recover(recovery) => Self::Recover(recovery.with_preferred_hand_over(hand_over)),
             Self::Truncate { partition, target, .. } => {
                 Self::Truncate { partition, target, hand_over: Some(hand_over) }
             }
@@ -72,11 +70,11 @@ impl Request {
         }
     }
 
-    pub(crate) fn command(&self) -> &'static str {
-        self.kind_of_command().name()
+    pub(crate) fn command_name(&self) -> &'static str {
+        self.subcommand_kind().name()
     }
 
-    pub(crate) fn kind_of_command(&self) -> Subcommand {
+    pub(crate) fn subcommand_kind(&self) -> Subcommand {
         match self {
             Self::Recover(_) => Subcommand::Recover,
             Self::Truncate { .. } => Subcommand::Truncate,
@@ -94,7 +92,7 @@ impl Request {
     }
 
     /// Returns the kind of plan that answers the request; `None` for an undo, which has the kind of the undone plan.
-    pub(crate) fn kind(&self) -> Option<PlanKind> {
+    pub(crate) fn plan_kind(&self) -> Option<PlanKind> {
         Some(match self {
             Self::Recover(_) => PlanKind::Recover,
             Self::Truncate { .. } => PlanKind::Truncate,
@@ -107,21 +105,20 @@ impl Request {
         })
     }
 
-    /// Checks whether the command takes `--quarantine`.
     pub(crate) fn takes_quarantine(&self) -> bool {
-        self.kind_of_command().takes_quarantine()
+        self.subcommand_kind().takes_quarantine()
     }
 }
 
-/// The operator's choices for a recovery.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct RecoverRequest {
     pub(crate) hand_over: Option<HandOver>,
     /// No partitions means all.
     pub(crate) partitions: Vec<TopicPartition>,
+    /// The repair that the operator has chosen for each of these damaged partitions.
     pub(crate) decisions: Vec<(TopicPartition, OnLoss)>,
-    pub(crate) rest: Rest,
+    pub(crate) unnamed: UnnamedPartitions,
     /// Whether the partitions without a decision get Kafka's result.
     pub(crate) like_kafka: bool,
     /// Whether to recover as after a crash, even where a clean shutdown marker exists.
@@ -130,12 +127,12 @@ pub(crate) struct RecoverRequest {
     pub(crate) from: Option<PathBuf>,
 }
 
-/// The value of `--decide` that gives each other damaged partition the option that loses the least.
+/// The value of `--decide` that picks the repair with the least loss for every damaged partition that is not named.
 pub(crate) const REST_BEST: &str = "rest=best";
 
 /// What becomes of the damaged partitions that the operator has not named.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) enum Rest {
+pub(crate) enum UnnamedPartitions {
     #[default]
     Undecided,
     /// Planning finds the best option of each.
@@ -145,29 +142,25 @@ pub(crate) enum Rest {
 }
 
 impl RecoverRequest {
-    /// Returns the hand-over that applies if none is given: the marker wherever it fits.
-    ///
-    /// A marker covers a whole log dir. Under it, a partition whose damage is left in place is not recovered at all.
+    /// Returns `Clean`, or `Verify` if the request leaves damage in place or covers only some partitions. The marker
+    /// would make Kafka skip the recovery of the whole log dir, including the partitions that still need one.
     fn default_hand_over(&self) -> HandOver {
         let leaves_damage = self.decisions.iter().any(|(_, choice)| *choice == OnLoss::Leave);
         if leaves_damage || !self.partitions.is_empty() { HandOver::Verify } else { HandOver::Clean }
     }
 
-    /// Returns the hand-over that the plan is made with.
     pub(crate) fn effective_hand_over(&self) -> HandOver {
         self.hand_over.unwrap_or_else(|| self.default_hand_over())
     }
 
-    /// Sets the hand-over. `Clean` is stored as "not given", so that it gives way to `Verify` where a marker does not
-    /// fit.
-    pub(crate) fn preferring(mut self, hand_over: HandOver) -> Self {
+    /// Sets the hand-over. `Clean` is stored as `None`, so that `default_hand_over` can still choose `Verify`.
+    pub(crate) fn with_preferred_hand_over(mut self, hand_over: HandOver) -> Self {
         let is_default = hand_over == HandOver::Clean || hand_over == self.default_hand_over();
         self.hand_over = if is_default { None } else { Some(hand_over) };
         self
     }
 
-    /// Checks whether no decision names `log`.
-    pub(crate) fn leaves_open(&self, log: &PartitionPlan) -> bool {
+    pub(crate) fn has_no_decision_for(&self, log: &PartitionPlan) -> bool {
         !self.decisions.iter().any(|(partition, _)| Some(partition) == log.topic_partition.as_ref())
     }
 }
@@ -183,7 +176,7 @@ pub(crate) enum MetadataAction {
 }
 
 impl MetadataAction {
-    /// Returns one of the methods that the action can choose. They all have the same command.
+    /// Returns a method that identifies the action's subcommand. For a repair, `Merge` stands for all its methods.
     pub(crate) fn method(self) -> MetadataMethod {
         match self {
             Self::Repair { .. } => MetadataMethod::Merge,
@@ -201,9 +194,10 @@ pub(crate) struct MetadataInputs {
     pub(crate) from: Option<PathBuf>,
     /// The files of `metadata export`.
     pub(crate) facts: Vec<PathBuf>,
-    /// The file of `metadata backup`, or `none`.
+    /// The file that `metadata backup` wrote. The path `none` keeps a rebuild from using this host's newest backup.
     pub(crate) backup: Option<PathBuf>,
     pub(crate) features: BTreeMap<String, i16>,
+    /// Whether to go on although nodes or partitions are missing.
     pub(crate) allow_missing: bool,
     /// Whether controllers that do not answer count as stopped.
     pub(crate) assume_stopped: bool,
@@ -211,7 +205,6 @@ pub(crate) struct MetadataInputs {
     pub(crate) trust_settings: bool,
 }
 
-/// The operator's choices for an evacuation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EvacuationRequest {
     pub(crate) source: PathBuf,
@@ -219,6 +212,7 @@ pub(crate) struct EvacuationRequest {
     pub(crate) targets: Vec<PathBuf>,
     /// A log dir of another broker, for the salvage.
     pub(crate) from: Option<PathBuf>,
+    /// Whether the operator states that no other replica has the unreadable records, so they may be dropped.
     pub(crate) no_other_copy: bool,
 }
 

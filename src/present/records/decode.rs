@@ -1,6 +1,5 @@
-//! Decodes the records that Kafka writes for itself, for `dump` and the viewer.
-//!
-//! These are control records, metadata records, and the records of `__consumer_offsets` and `__transaction_state`.
+//! Decodes the records that Kafka writes for itself, for `dump` and the viewer: control records, metadata records, and
+//! the records of `__consumer_offsets` and `__transaction_state`.
 
 use super::Payload;
 use crate::format::control_record::ControlType;
@@ -13,33 +12,35 @@ use crate::format::record::Record;
 use crate::format::record_batch::BatchHeader;
 use crate::format::transaction_record::{TransactionValue, transactional_id};
 use crate::format::{Cursor, FormatError};
-use crate::metadata::secrets::shown_config;
+use crate::metadata::secrets::redacted_config_value;
 use crate::mirror::GROUPS_TOPIC;
 use crate::present::dump::DumpRow;
 use crate::terms::Uuid;
 use crate::terms::limits::DUMPED_METADATA_RECORD;
 
 const COMMIT_TYPE: &str = "OffsetCommit";
-
 const TRANSACTION_TYPE: &str = "TransactionLog";
 
 /// Returns the key and the value of one of Kafka's own records as text. A value of `None` is shown as it is stored.
-pub(crate) fn decoded(topic: &str, header: &BatchHeader, record: &Record<'_>) -> Option<(String, Option<String>)> {
+pub(crate) fn decoded_key_and_value(
+    topic: &str,
+    header: &BatchHeader,
+    record: &Record<'_>,
+) -> Option<(String, Option<String>)> {
+    /// The viewer has its own columns for the offset and the timestamp.
+    const BASE_FIELDS: usize = 2;
     // A metadata record can hold a secret, so its bytes are not shown even if they cannot be decoded.
-    let of_row = |row: Result<DumpRow, String>| {
-        let value = row.map_or_else(|cause| cause, |row| row.fields_text(2));
+    let without_key = |row: Result<DumpRow, String>| {
+        let value = row.map_or_else(|cause| cause, |row| row.fields_text(BASE_FIELDS));
         Some((String::new(), Some(value)))
     };
     match topic {
-        _ if header.attributes.is_control() => of_row(control_row(record)),
+        _ if header.attributes.is_control() => without_key(control_row(record)),
         METADATA_TOPIC if record.value?.len() > DUMPED_METADATA_RECORD.len() => {
-            of_row(Err("(too large to decode)".to_owned()))
+            without_key(Err("(too large to decode)".to_owned()))
         }
-        METADATA_TOPIC => of_row(metadata_row(record)),
-        _ => {
-            let decoded = Coordinator::of(topic)?.decode(record.key, record.value)?;
-            Some(decoded.texts(record.value))
-        }
+        METADATA_TOPIC => without_key(metadata_row(record)),
+        _ => Some(Coordinator::of(topic)?.decode(record.key, record.value)?.texts(record.value)),
     }
 }
 
@@ -56,7 +57,7 @@ pub(crate) fn control_row(record: &Record<'_>) -> Result<DumpRow, String> {
     Ok(match kind {
         ControlType::Abort | ControlType::Commit => {
             let mut cursor = Cursor::new(value);
-            cursor.i16().map_err(fail)?;
+            let _version = cursor.i16().map_err(fail)?;
             row.with("coordinator_epoch", cursor.i32().map_err(fail)?)
         }
         ControlType::LeaderChange => row.with("leader_id", decode_leader_change(value).map_err(fail)?.leader_id),
@@ -66,8 +67,7 @@ pub(crate) fn control_row(record: &Record<'_>) -> Result<DumpRow, String> {
         }
         ControlType::KRaftVersion => row.with("kraft_version", decode_kraft_version(value).map_err(fail)?),
         ControlType::KRaftVoters => {
-            let voters = decode_voters(value).map_err(fail)?;
-            let voters: Vec<_> = voters.iter().map(ToString::to_string).collect();
+            let voters: Vec<_> = decode_voters(value).map_err(fail)?.iter().map(ToString::to_string).collect();
             row.with("voters", voters.join(", "))
         }
         ControlType::SnapshotFooter | ControlType::Unknown(_) => row,
@@ -116,7 +116,7 @@ fn metadata_fields(row: DumpRow, record: MetadataRecord) -> DumpRow {
         }
         MetadataRecord::ClearElr { topic } => row.with("topic", topic),
         MetadataRecord::Config(config) => {
-            let shown = config.value.as_deref().map(|value| shown_config(&config.key, value));
+            let shown = config.value.as_deref().map(|value| redacted_config_value(&config.key, value));
             row.with("resource_type", config.resource_type.to_string())
                 .with("resource", config.resource_name.as_str())
                 .with("key", config.key.as_str())
@@ -169,6 +169,7 @@ impl Coordinator {
         let value = value.filter(|bytes| bytes.len() <= DUMPED_METADATA_RECORD.len());
         match self {
             Self::Group => group_record(key?, value),
+            // `transactional_id` gets no value, because only the id in the key is needed from it.
             Self::Transaction => Some(CoordinatorRecord {
                 name: TRANSACTION_TYPE,
                 key: DumpRow::new("key").with("transactional_id", transactional_id(key?, None).ok()??.0),
@@ -197,7 +198,7 @@ impl CoordinatorRecord {
             // Their first field shows the kind, and must fit a narrow column.
             (Some(row), _) if matches!(name, COMMIT_TYPE | TRANSACTION_TYPE) => row.fields_text(0),
             (Some(row), _) => format!("{name}  {}", row.fields_text(0)),
-            (None, Some(bytes)) => format!("{name}  {}", Payload::summary(bytes)),
+            (None, Some(bytes)) => format!("{name}  {}", Payload::hex_summary(bytes)),
         };
         (key, Some(value))
     }
@@ -222,54 +223,56 @@ fn transaction_value(value: &[u8]) -> Option<DumpRow> {
     Some(transaction.tagged.into_iter().fold(row, |row, (name, value)| row.with(name, value)))
 }
 
-/// Returns the name of a kind of record, the string after the group in its key, and the epoch that starts its value.
+/// Describes a kind of record of `__consumer_offsets`, by the number that starts its key. Returns Kafka's name for it,
+/// the name of the string that follows the group in the key, and the name of the epoch that starts the value.
 fn group_layout(kind: i16) -> Option<(&'static str, Option<&'static str>, Option<&'static str>)> {
     let member = Some("member");
-    let [of_group, of_assignment, of_member] = ["group_epoch", "assignment_epoch", "member_epoch"].map(Some);
+    let [group_epoch, assignment_epoch, member_epoch] = ["group_epoch", "assignment_epoch", "member_epoch"].map(Some);
     Some(match kind {
         0 => ("LegacyOffsetCommit", Some("topic"), None),
         1 => (COMMIT_TYPE, Some("topic"), None),
         2 => ("GroupMetadata", None, None),
-        3 => ("ConsumerGroupMetadata", None, of_group),
+        3 => ("ConsumerGroupMetadata", None, group_epoch),
         4 => ("ConsumerGroupPartitionMetadata", None, None),
         5 => ("ConsumerGroupMemberMetadata", member, None),
-        6 => ("ConsumerGroupTargetAssignmentMetadata", None, of_assignment),
+        6 => ("ConsumerGroupTargetAssignmentMetadata", None, assignment_epoch),
         7 => ("ConsumerGroupTargetAssignmentMember", member, None),
-        8 => ("ConsumerGroupCurrentMemberAssignment", member, of_member),
+        8 => ("ConsumerGroupCurrentMemberAssignment", member, member_epoch),
         9 => ("ShareGroupPartitionMetadata", None, None),
         10 => ("ShareGroupMemberMetadata", member, None),
-        11 => ("ShareGroupMetadata", None, of_group),
-        12 => ("ShareGroupTargetAssignmentMetadata", None, of_assignment),
+        11 => ("ShareGroupMetadata", None, group_epoch),
+        12 => ("ShareGroupTargetAssignmentMetadata", None, assignment_epoch),
         13 => ("ShareGroupTargetAssignmentMember", member, None),
-        14 => ("ShareGroupCurrentMemberAssignment", member, of_member),
+        14 => ("ShareGroupCurrentMemberAssignment", member, member_epoch),
         15 => ("ShareGroupStatePartitionMetadata", None, None),
         16 => ("ConsumerGroupRegularExpression", Some("regex"), None),
-        17 => ("StreamsGroupMetadata", None, of_group),
+        17 => ("StreamsGroupMetadata", None, group_epoch),
         19 => ("StreamsGroupMemberMetadata", member, None),
-        20 => ("StreamsGroupTargetAssignmentMetadata", None, of_assignment),
+        20 => ("StreamsGroupTargetAssignmentMetadata", None, assignment_epoch),
         21 => ("StreamsGroupTargetAssignmentMember", member, None),
-        22 => ("StreamsGroupCurrentMemberAssignment", member, of_member),
+        22 => ("StreamsGroupCurrentMemberAssignment", member, member_epoch),
         23 => ("StreamsGroupTopology", None, Some("topology_epoch")),
         _ => return None,
     })
 }
 
 fn group_record(key: &[u8], value: Option<&[u8]>) -> Option<CoordinatorRecord> {
-    let mut from = Cursor::new(key);
-    let kind = from.i16().ok()?;
-    let (name, second, epoch) = group_layout(kind)?;
-    let mut key = DumpRow::new("key").with("group", from.string().ok()?);
-    if let Some(field) = second {
-        key = key.with(field, from.string().ok()?);
+    let mut cursor = Cursor::new(key);
+    let kind = cursor.i16().ok()?;
+    let (name, second_key_field, epoch_field) = group_layout(kind)?;
+    let mut key = DumpRow::new("key").with("group", cursor.string().ok()?);
+    if let Some(field) = second_key_field {
+        key = key.with(field, cursor.string().ok()?);
     }
+    // Kinds 0 and 1 are offset commits.
     if matches!(kind, 0 | 1) {
-        key = key.with("partition", from.i32().ok()?);
+        key = key.with("partition", cursor.i32().ok()?);
     }
-    let value = value.and_then(|bytes| group_value(kind, epoch, bytes));
+    let value = value.and_then(|bytes| group_value(kind, epoch_field, bytes));
     Some(CoordinatorRecord { name, key, value })
 }
 
-fn group_value(kind: i16, epoch: Option<&'static str>, value: &[u8]) -> Option<DumpRow> {
+fn group_value(kind: i16, epoch_field: Option<&'static str>, value: &[u8]) -> Option<DumpRow> {
     let row = DumpRow::new("value");
     Some(match kind {
         0 | 1 => {
@@ -286,6 +289,6 @@ fn group_value(kind: i16, epoch: Option<&'static str>, value: &[u8]) -> Option<D
                 .with("client_ids", group.members)
         }
         // Only version 0 of these values exists.
-        _ => row.with(epoch?, Cursor::new(value.strip_prefix(&[0, 0])?).i32().ok()?),
+        _ => row.with(epoch_field?, Cursor::new(value.strip_prefix(&[0, 0])?).i32().ok()?),
     })
 }

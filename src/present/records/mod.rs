@@ -1,7 +1,6 @@
 //! A *window* is a run of a partition's records or batches, as the dashboard's record viewer shows it. This module has
-//! its rows and their text.
-//!
-//! A key, a value or a header is shown as JSON, text or hex. No result has a character that a terminal would act on.
+//! its rows and their text. A key, a value or a header is shown as JSON, text or hex, and never with a character that a
+//! terminal would act on.
 
 pub(crate) mod decode;
 
@@ -16,17 +15,15 @@ use crate::plan::retention::is_internal;
 use crate::terms::printable::printable;
 use crate::terms::{Offset, Timestamp};
 
-/// A preview covers at most this many bytes.
+/// A one-line preview covers at most this many bytes of text, or a quarter as many in hex.
 const PREVIEW_LEN: usize = 400;
 
-const HEX_ROW: usize = 16;
+const BYTES_PER_HEX_ROW: usize = 16;
 
-/// Deeper JSON is not indented further.
-const MAX_DEPTH: usize = 16;
+const MAX_JSON_INDENT: usize = 16;
 
-/// What the rows of a window are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Grain {
+pub(crate) enum WindowRowKind {
     Batches,
     Records,
 }
@@ -48,7 +45,7 @@ pub(crate) enum WindowAnchor {
 pub(crate) struct RecordWindow {
     pub(crate) entries: Vec<WindowRow>,
     /// The index of the anchor's row, or of the last row if the log ends before it.
-    pub(crate) at: usize,
+    pub(crate) anchor_index: usize,
     pub(crate) has_earlier: bool,
     pub(crate) has_later: bool,
     pub(crate) log_start: Option<Offset>,
@@ -56,9 +53,9 @@ pub(crate) struct RecordWindow {
 
 #[derive(Debug, Clone)]
 pub(crate) struct WindowRow {
-    pub(crate) first: Offset,
+    pub(crate) first_offset: Offset,
     /// Inclusive. It is the largest offset for damage that reaches the end of the log.
-    pub(crate) last: Offset,
+    pub(crate) last_offset: Offset,
     /// The base offset of its segment.
     pub(crate) segment: Offset,
     pub(crate) content: WindowRowContent,
@@ -83,8 +80,8 @@ impl WindowRow {
     }
 
     pub(crate) fn is_in(&self, loss: &LossEntry) -> bool {
-        loss.first_offset.is_some_and(|first| first <= self.last)
-            && loss.last_offset.is_none_or(|last| self.first <= last)
+        loss.first_offset.is_some_and(|first| first <= self.last_offset)
+            && loss.last_offset.is_none_or(|last| self.first_offset <= last)
     }
 
     /// Returns what is special about the row itself, in a word or two.
@@ -109,7 +106,7 @@ impl WindowRow {
         let mut facts =
             vec![format!("Compression {}", batch.codec()), format!("leader epoch {}", header.partition_leader_epoch)];
         facts.extend(batch.producer().map(|id| format!("producer {id}")));
-        facts.extend(batch.transaction().map(|_| match self.outcome {
+        facts.extend(batch.transaction_producer().map(|_| match self.outcome {
             Some(RecordOutcome::Committed) => "committed".to_owned(),
             Some(RecordOutcome::Aborted) => "aborted".to_owned(),
             None => "in a transaction whose marker is not nearby".to_owned(),
@@ -153,7 +150,7 @@ impl WindowBatch {
     }
 
     /// Returns the id of the producer if the batch holds the records of a transaction.
-    pub(crate) fn transaction(&self) -> Option<i64> {
+    pub(crate) fn transaction_producer(&self) -> Option<i64> {
         let header = self.header?;
         let attributes = header.attributes;
         (attributes.is_transactional() && !attributes.is_control()).then_some(header.producer_id.0)
@@ -163,7 +160,7 @@ impl WindowBatch {
         self.header.map(|header| header.producer_id.0).filter(|id| *id >= 0)
     }
 
-    pub(crate) fn records(&self) -> Option<u64> {
+    pub(crate) fn record_count(&self) -> Option<u64> {
         u64::try_from(self.header?.records_count).ok()
     }
 }
@@ -188,8 +185,9 @@ pub(crate) fn offsets_text(first: Offset, last: Option<Offset>) -> String {
     }
 }
 
-/// Returns the mark of the rows of a loss, and who deletes them.
+/// Returns the mark for the rows that `loss` covers, and the start of a sentence that the offsets complete.
 pub(crate) fn loss_labels(loss: &LossEntry) -> (&'static str, &'static str) {
+    // `Proved` means that another broker is known to keep the records.
     let is_refetched = loss.other_copies == OtherCopies::Proved;
     match (loss.cause, loss.state) {
         (LossCause::Plan, _) if is_refetched => ("to refetch", "The plan deletes, and Kafka refetches,"),
@@ -207,7 +205,7 @@ pub(crate) fn loss_labels(loss: &LossEntry) -> (&'static str, &'static str) {
 /// Says which consumer groups have read `offset`. `commits` has the next offset of each.
 pub(crate) fn readers_text(commits: &BTreeMap<String, Offset>, offset: Offset) -> String {
     const MAX_NAMES: usize = 3;
-    let part = |(label, has_read): (&str, bool)| {
+    let sentence = |(label, has_read): (&str, bool)| {
         let groups = commits.iter().filter(|(_, next)| (**next > offset) == has_read);
         let mut names: Vec<_> = groups.map(|(group, _)| group.clone()).collect();
         let more = names.len().saturating_sub(MAX_NAMES);
@@ -215,8 +213,7 @@ pub(crate) fn readers_text(commits: &BTreeMap<String, Offset>, offset: Offset) -
         names.extend((more > 0).then(|| format!("{more} more")));
         (!names.is_empty()).then(|| format!("{label}: {}.", names.join(", ")))
     };
-    let parts = [("Read by", true), ("Not read by", false)].into_iter();
-    parts.filter_map(part).collect::<Vec<_>>().join(" ")
+    [("Read by", true), ("Not read by", false)].into_iter().filter_map(sentence).collect::<Vec<_>>().join(" ")
 }
 
 /// The first bytes of a key, a value or a header.
@@ -231,14 +228,13 @@ pub(crate) struct Payload {
 }
 
 impl Payload {
-    /// Keeps at most `limit` of `bytes`.
     pub(crate) fn new(bytes: Option<&[u8]>, limit: usize) -> Self {
         let head = bytes.map_or(&[][..], |bytes| bytes.get(..limit).unwrap_or(bytes));
         Self { head: head.to_vec(), len: bytes.map(<[u8]>::len), may_have_schema: true, decoded_from: None }
     }
 
     /// Notes the record's topic. Kafka and MirrorMaker 2 start their own records with a version, which is no schema id.
-    pub(crate) fn of_topic(mut self, topic: &str) -> Self {
+    pub(crate) fn in_topic(mut self, topic: &str) -> Self {
         let is_of_mirror = matches!(topic.rsplit('.').next(), Some("heartbeats" | "internal"));
         self.may_have_schema = !is_internal(topic) && !is_of_mirror;
         self
@@ -251,7 +247,7 @@ impl Payload {
     }
 
     /// Returns the size of binary data, and its beginning in hex.
-    fn summary(bytes: &[u8]) -> String {
+    fn hex_summary(bytes: &[u8]) -> String {
         let head = bytes.get(..PREVIEW_LEN).unwrap_or(bytes);
         let more = if head.len() < bytes.len() { " ..." } else { "" };
         format!("{}: 0x{}{more}", text::bytes(bytes.len() as u64), hex(head))
@@ -261,7 +257,7 @@ impl Payload {
         self.len.is_none()
     }
 
-    fn is_cut(&self) -> bool {
+    fn is_truncated(&self) -> bool {
         self.len.is_some_and(|len| len > self.head.len())
     }
 
@@ -269,15 +265,17 @@ impl Payload {
     fn as_text(&self) -> Option<&str> {
         let text = match str::from_utf8(&self.head) {
             Ok(text) => text,
-            Err(error) if self.is_cut() && error.error_len().is_none() => {
+            Err(error) if self.is_truncated() && error.error_len().is_none() => {
                 str::from_utf8(self.head.get(..error.valid_up_to())?).ok()?
             }
             Err(_) => return None,
         };
+        // The control characters below the bell do not occur in text.
         (!text.contains(|c| c < '\x07')).then_some(text)
     }
 
-    /// Returns the id of Confluent's wire format: a zero byte, then the id. Eight bytes are more likely a number.
+    /// Returns the schema id of Confluent's wire format, which is a zero byte, a four-byte id and then the data. Only
+    /// ids whose first byte is zero count. A payload of eight bytes is more likely a 64-bit number.
     fn schema_id(&self) -> Option<u32> {
         match self.head[..] {
             [0, 0, a, b, c, _, ..] if self.may_have_schema && self.len != Some(8) => {
@@ -287,7 +285,6 @@ impl Payload {
         }
     }
 
-    /// Returns the beginning in one line.
     pub(crate) fn preview(&self) -> String {
         match (self.len, self.as_text()) {
             (None, _) => "(null)".to_owned(),
@@ -304,19 +301,19 @@ impl Payload {
     }
 
     /// Returns the format and the size, and the content line by line.
-    pub(crate) fn full(&self) -> (String, Vec<String>) {
+    pub(crate) fn label_and_lines(&self) -> (String, Vec<String>) {
         let Some(len) = self.len else {
             return ("null".to_owned(), Vec::new());
         };
         let (format, lines) = match (self.as_text(), self.schema_id()) {
-            (Some(text), _) if is_json(text) => ("JSON".to_owned(), indented(text)),
+            (Some(text), _) if is_json(text) => ("JSON".to_owned(), indent_json(text)),
             (Some(text), _) => ("text".to_owned(), text.split('\n').map(escaped).collect()),
             (None, Some(id)) => (format!("binary, schema id {id}"), hex_dump(&self.head)),
             (None, None) => ("binary".to_owned(), hex_dump(&self.head)),
         };
         let (format, len) = self.decoded_from.map_or((format.as_str(), len), |stored_len| ("decoded", stored_len));
         let mut label = format!("{format}, {}", text::bytes(len as u64));
-        if self.is_cut() {
+        if self.is_truncated() {
             let shown = text::bytes(self.head.len() as u64);
             let _ = write!(label, ". These are the first {shown}. An export has all");
         }
@@ -340,9 +337,9 @@ fn hex_dump(bytes: &[u8]) -> Vec<String> {
     };
     let line = |(index, row): (usize, &[u8])| {
         let letters: String = row.iter().map(letter).collect();
-        format!("{:>5}  {:<47}  {letters}", index * HEX_ROW, hex(row))
+        format!("{:>5}  {:<47}  {letters}", index * BYTES_PER_HEX_ROW, hex(row))
     };
-    bytes.chunks(HEX_ROW).enumerate().map(line).collect()
+    bytes.chunks(BYTES_PER_HEX_ROW).enumerate().map(line).collect()
 }
 
 fn is_json(text: &str) -> bool {
@@ -350,12 +347,12 @@ fn is_json(text: &str) -> bool {
 }
 
 /// Indents valid JSON. Parsing it would reorder the fields and round large numbers.
-fn indented(json: &str) -> Vec<String> {
+fn indent_json(json: &str) -> Vec<String> {
     let mut out = String::new();
     let mut depth = 0_usize;
     let new_line = |out: &mut String, depth: usize| {
         out.push('\n');
-        out.push_str(&"  ".repeat(depth.min(MAX_DEPTH)));
+        out.push_str(&"  ".repeat(depth.min(MAX_JSON_INDENT)));
     };
     let mut chars = json.chars().peekable();
     while let Some(c) = chars.next() {
@@ -410,7 +407,7 @@ mod tests {
 
     #[test]
     fn json_keeps_its_order_its_numbers_and_its_strings() {
-        let (_, lines) = of(br#"{"z":[],"a":{"n":12345678901234567890123,"s":"\",{ "}}"#).full();
+        let (_, lines) = of(br#"{"z":[],"a":{"n":12345678901234567890123,"s":"\",{ "}}"#).label_and_lines();
         let expected = r#"{
   "z": [],
   "a": {
@@ -431,7 +428,7 @@ mod tests {
 
     #[test]
     fn kafkas_own_records_have_no_schema_id() {
-        let id = |topic| of(b"\0\0\0\0\x2a\x0c").of_topic(topic).schema_id();
+        let id = |topic| of(b"\0\0\0\0\x2a\x0c").in_topic(topic).schema_id();
         let own = ["__consumer_offsets", "__share_group_state", "heartbeats", "east.checkpoints.internal"];
         assert_eq!(own.map(id), [None; 4]);
         assert_eq!(id("orders"), Some(42));
@@ -439,14 +436,14 @@ mod tests {
 
     #[test]
     fn decoded_text_is_labelled_with_the_stored_size() {
-        assert_eq!(of(b"state Empty").decoded_from(Some(b"abc")).full().0, "decoded, 3 B");
+        assert_eq!(of(b"state Empty").decoded_from(Some(b"abc")).label_and_lines().0, "decoded, 3 B");
     }
 
     proptest! {
         #[test]
         fn nothing_can_control_a_terminal(text in ".*|(\\[\"[\u{80}-\u{9f}\u{202e}]\"\\])|[\x07-\x1f]*", bytes in any::<Vec<u8>>()) {
             for payload in [of(text.as_bytes()), of(&bytes)] {
-                let shown = payload.full().1.concat() + &payload.preview();
+                let shown = payload.label_and_lines().1.concat() + &payload.preview();
                 prop_assert!(!shown.contains(is_unprintable), "{shown:?}");
             }
         }

@@ -5,8 +5,7 @@ use std::ops::AddAssign;
 
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, SegmentAmount};
 
-/// What the map shows for a segment. Each segment has exactly one fate. Of those that retention gives, the most urgent sorts
-/// first.
+/// What the map shows for a segment. Of the fates that retention gives, the most urgent sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SegmentFate {
     /// The next retention check deletes the segment.
@@ -44,12 +43,12 @@ impl SegmentFate {
         Self::PlanCut,
     ];
 
-    /// Returns what retention does with segment `index`.
-    pub(crate) fn of(judged: &LogRetention, index: usize) -> Self {
-        let Some(segment) = judged.segments.get(index) else {
+    pub(crate) fn of(verdicts: &LogRetention, index: usize) -> Self {
+        let Some(segment) = verdicts.segments.get(index) else {
             return Self::Unknown;
         };
-        let deleted_by_tomorrow = judged.totals.delete.segments + judged.totals.next_day.segments;
+        // Kafka deletes the oldest segments first, so a count says which ones are deleted.
+        let deleted_by_tomorrow = verdicts.totals.delete.segments + verdicts.totals.next_day.segments;
         let is_soon = (index as u64) < deleted_by_tomorrow;
         match (segment.verdict, segment.reason) {
             (RetentionVerdict::Delete, _) => Self::Delete,
@@ -58,7 +57,7 @@ impl SegmentFate {
             _ if is_soon => Self::Soon,
             (_, RetentionReason::RetentionUnknown) => Self::Unknown,
             (RetentionVerdict::Compact, _) => Self::Compact,
-            _ if index + 1 == judged.segments.len() => Self::Active,
+            _ if index + 1 == verdicts.segments.len() => Self::Active,
             _ => Self::Keep,
         }
     }
@@ -75,12 +74,14 @@ pub(crate) struct FateTally {
 }
 
 impl FateTally {
-    pub(crate) fn of(log: &RetainedLog, judged: &LogRetention) -> Self {
-        let mut tally = Self { unknown_partitions: u64::from(!log.limits.evidence.is_sufficient()), ..Self::default() };
+    pub(crate) fn of(log: &RetainedLog, verdicts: &LogRetention) -> Self {
+        let mut tally =
+            Self { unknown_partitions: u64::from(!log.limits.evidence.are_limits_known()), ..Self::default() };
         for (index, segment) in log.facts.segments.iter().enumerate() {
-            tally.add(SegmentFate::of(judged, index), SegmentAmount { segments: 1, bytes: segment.bytes });
+            tally.add(SegmentFate::of(verdicts, index), SegmentAmount { segments: 1, bytes: segment.bytes });
         }
-        if judged.log_start_offset <= log.facts.log_start_offset {
+        // `verdicts` has the log start offset after the next retention check. If that does not rise, no record is lost.
+        if verdicts.log_start_offset <= log.facts.log_start_offset {
             tally.before_log_start = tally.get(SegmentFate::Delete).bytes;
         }
         tally
@@ -93,7 +94,7 @@ impl FateTally {
     }
 
     /// Returns the bytes that the next retention check deletes, without `before_log_start`, which loses no record.
-    pub(crate) fn expired(&self) -> u64 {
+    pub(crate) fn expired_bytes(&self) -> u64 {
         self.get(SegmentFate::Delete).bytes - self.before_log_start
     }
 
@@ -101,7 +102,7 @@ impl FateTally {
         self.amounts.get(fate as usize).copied().unwrap_or_default()
     }
 
-    pub(crate) fn all(&self) -> SegmentAmount {
+    pub(crate) fn total(&self) -> SegmentAmount {
         let mut all = SegmentAmount::default();
         for amount in self.amounts {
             all += amount;
@@ -113,7 +114,7 @@ impl FateTally {
     pub(crate) fn urgency(&self) -> [u64; 5] {
         use SegmentFate::{Blocked, Delete, Soon, Unknown};
         let bytes = |fate| self.get(fate).bytes;
-        [bytes(Delete), bytes(Blocked), bytes(Unknown), bytes(Soon), self.all().bytes]
+        [bytes(Delete), bytes(Blocked), bytes(Unknown), bytes(Soon), self.total().bytes]
     }
 }
 
@@ -135,7 +136,6 @@ impl std::iter::Sum for FateTally {
     }
 }
 
-/// Returns the name of a fate in the legend.
 pub(crate) fn fate_label(fate: SegmentFate) -> &'static str {
     match fate {
         SegmentFate::Delete => "delete now",

@@ -1,8 +1,10 @@
 //! The text about retention, for the Segments pane and the commands `segments` and `retention`. A *verdict* is
-//! krescue's prediction for one segment, such as DELETE or BLOCKED, and `judged` has those of one partition.
+//! krescue's prediction for one segment, such as DELETE or BLOCKED. It has a short cause, and a full explanation in
+//! sentences. The summary says what Kafka's next retention check deletes.
 //!
-//! The verdict on a segment has a short cause, and a full reason in sentences. The summary says what Kafka's next
-//! retention check deletes.
+//! A `Held` segment is BLOCKED. `held_by` is the base offset of an older segment that Kafka must delete first.
+//! `over_ms` and `over_bytes` say how far a segment is past a limit, and are negative before it. The uncompacted
+//! (dirty) part `is_dense` if one segment may exceed the cleaner's key map. A host `is_served` while its broker runs.
 
 pub(crate) mod advice;
 pub(crate) mod fate;
@@ -19,11 +21,11 @@ use crate::present::text::{self, UNKNOWN, bytes, plural};
 use crate::terms::{Offset, Timestamp};
 
 pub(crate) use settings::{
-    budget, high_watermark_text, limit_rows, limits, marked_limits_label, policy, setting, setting_origin, sources,
+    budget_text, high_watermark_text, limit_rows, limits_text, limits_with_ignored, policy_text, setting_origin,
+    setting_row, sources_text,
 };
 
-/// Returns a verdict as one word in capitals.
-pub(crate) fn verdict(verdict: RetentionVerdict) -> &'static str {
+pub(crate) fn verdict_label(verdict: RetentionVerdict) -> &'static str {
     match verdict {
         RetentionVerdict::Delete => "DELETE",
         RetentionVerdict::Keep => "KEEP",
@@ -34,7 +36,7 @@ pub(crate) fn verdict(verdict: RetentionVerdict) -> &'static str {
 }
 
 /// Returns a reason as a short phrase that can follow "by".
-pub(crate) fn reason(reason: RetentionReason) -> &'static str {
+pub(crate) fn reason_text(reason: RetentionReason) -> &'static str {
     match reason {
         RetentionReason::LogStart => "the log start offset",
         RetentionReason::Size => "retention.bytes",
@@ -60,54 +62,55 @@ pub(crate) fn reason(reason: RetentionReason) -> &'static str {
 }
 
 /// Returns the verdict on a segment with its cause: `DELETE: 1 d 4 h past retention.ms`.
-pub(crate) fn segment(log: &RetainedLog, judged: &LogRetention, index: usize, now: Timestamp) -> String {
-    let Some(segment) = judged.segments.get(index) else {
+pub(crate) fn verdict_with_cause(log: &RetainedLog, verdicts: &LogRetention, index: usize, now: Timestamp) -> String {
+    let Some(segment) = verdicts.segments.get(index) else {
         return UNKNOWN.to_owned();
     };
-    let word = verdict(segment.verdict);
-    let cause = cause(log, judged, index, now);
+    let label = verdict_label(segment.verdict);
+    let cause = cause_text(log, verdicts, index, now);
     match (segment.verdict, segment.reason) {
         (_, RetentionReason::RetentionUnknown) => format!("UNKNOWN: {cause}"),
-        (RetentionVerdict::Held, _) => format!("{word} {cause}{}", blocker_details(log, segment, index)),
-        _ => format!("{word}: {cause}"),
+        (RetentionVerdict::Held, _) => format!("{label} {cause}{}", blocker_details(log, segment, index)),
+        _ => format!("{label}: {cause}"),
     }
 }
 
 /// Returns the cause of a segment's verdict in a few words.
-pub(crate) fn cause(log: &RetainedLog, judged: &LogRetention, index: usize, now: Timestamp) -> String {
+pub(crate) fn cause_text(log: &RetainedLog, verdicts: &LogRetention, index: usize, now: Timestamp) -> String {
     use RetentionReason as Reason;
     use RetentionVerdict::{Compact, Delete, Held};
-    let Some(segment) = judged.segments.get(index) else {
+    let Some(segment) = verdicts.segments.get(index) else {
         return UNKNOWN.to_owned();
     };
-    let time = span(segment.over_ms);
-    let size = margin(segment.over_bytes);
+    let time = span_text(segment.over_ms);
+    let size = abs_size(segment.over_bytes);
     match (segment.verdict, segment.reason) {
         (_, Reason::RetentionUnknown) => "retention is not known".to_owned(),
-        (Held, other) => format!("by {}", reason(other)),
+        (Held, other) => format!("by {}", reason_text(other)),
         (Delete, Reason::LogStart) => "before the log start offset".to_owned(),
         (Delete, Reason::Time) => format!("{time} past retention.ms"),
+        // `also` is a second rule that would delete the segment too.
         (Delete, Reason::Size) if segment.also.is_some() => "past both limits".to_owned(),
         (Delete, Reason::Size) => "exceeds retention.bytes".to_owned(),
-        (Compact, _) => match judged.dirty {
+        (Compact, _) => match verdicts.dirty {
             Some(dirty) if dirty.is_passed_over => "skipped by the log cleaner".to_owned(),
             Some(dirty) if dirty.is_due => format!("due, dirty ratio {:.2}", dirty.ratio),
             Some(dirty) => format!("not due, dirty ratio {:.2}", dirty.ratio),
-            None => reason(segment.reason).to_owned(),
+            None => reason_text(segment.reason).to_owned(),
         },
-        (_, Reason::Active) => match judged.active_rolls_at {
-            Some(at) if at > now => format!("rolls {}", roll_time(judged, at, now)),
+        (_, Reason::Active) => match verdicts.active_rolls_at {
+            Some(at) if at > now => format!("rolls {}", roll_time(verdicts, at, now)),
             Some(_) => "rolls at the next append".to_owned(),
             None => "takes new records".to_owned(),
         },
         (_, Reason::Time | Reason::Size) if segment.held_by.is_some() => {
-            format!("waits for segment {}", optional_offset(segment.held_by))
+            format!("waits for segment {}", offset_or_unknown(segment.held_by))
         }
         (_, Reason::Time) => format!("expires in {time}"),
         (_, Reason::Size) => format!("expires after {size} more"),
-        (_, Reason::Policy) => format!("cleanup.policy={}", policy(log.limits.policy)),
+        (_, Reason::Policy) => format!("cleanup.policy={}", policy_text(log.limits.policy)),
         (_, Reason::Compacted) => "already compacted".to_owned(),
-        (_, other) => reason(other).to_owned(),
+        (_, other) => reason_text(other).to_owned(),
     }
 }
 
@@ -117,47 +120,52 @@ fn blocker_details(log: &RetainedLog, segment: &SegmentRetention, index: usize) 
     let details = match (segment.reason, segment.held_by) {
         (RetentionReason::HighWatermark, _) => Some(format!(
             "{}, segment end {}",
-            optional_offset(facts.high_watermark.offset()),
-            optional_offset(facts.next_offset(index)),
+            offset_or_unknown(facts.high_watermark.offset()),
+            offset_or_unknown(facts.next_offset(index)),
         )),
         (RetentionReason::FutureTimestamp | RetentionReason::OlderSegment, Some(base)) => {
             Some(format!("segment {}", text::offset(base)))
         }
-        (RetentionReason::FutureTimestamp, None) => facts.segments.get(index).map(|facts| day(facts.largest_timestamp)),
+        (RetentionReason::FutureTimestamp, None) => {
+            facts.segments.get(index).map(|facts| utc_minute(facts.largest_timestamp))
+        }
         (RetentionReason::CleanerOff, _) => Some("log.cleaner.enable=false".to_owned()),
         (RetentionReason::CleanerGaveUp, _) => log.gave_up.as_ref().map(|failure| failure.at.clone()),
-        (RetentionReason::OpenTransaction, _) => facts.open_transaction.map(|open| {
-            let first = text::offset(open.first_offset);
-            format!("producer {}, since offset {first}", open.producer_id.0)
-        }),
+        (RetentionReason::OpenTransaction, _) => facts
+            .open_transaction
+            .map(|open| format!("producer {}, since offset {}", open.producer_id.0, text::offset(open.first_offset))),
         _ => None,
     };
     details.map_or_default(|text| format!(" ({text})"))
 }
 
 /// Returns when the active segment rolls: `in 3 h`, or a range if `segment.jitter.ms` is set.
-pub(crate) fn roll_time(judged: &LogRetention, at: Timestamp, now: Timestamp) -> String {
-    let left = |at: Timestamp| span(Some(at.0.saturating_sub(now.0).max(0)));
-    match judged.active_rolls_from.filter(|from| *from < at) {
+pub(crate) fn roll_time(verdicts: &LogRetention, at: Timestamp, now: Timestamp) -> String {
+    let left = |at: Timestamp| span_text(Some(at.0.saturating_sub(now.0).max(0)));
+    match verdicts.active_rolls_from.filter(|from| *from < at) {
         Some(from) => format!("in {} to {}", left(from), left(at)),
         None => format!("in {}", left(at)),
     }
 }
 
 /// Returns what a stale segment file is, why it exists and when Kafka removes it.
-pub(crate) fn leftover(log: &RetainedLog, of: &StaleSegment, now: Timestamp, is_served: bool) -> String {
-    let explanation = explain_stale_file(log, of, now, is_served);
-    format!("{}: {explanation}", verdict(RetentionVerdict::Leftover))
+pub(crate) fn stale_file_text(
+    log: &RetainedLog,
+    file: &StaleSegment,
+    now: Timestamp,
+    is_broker_running: bool,
+) -> String {
+    let explanation = explain_stale_file(log, file, now, is_broker_running);
+    format!("{}: {explanation}", verdict_label(RetentionVerdict::Leftover))
 }
 
-/// Returns the suffix of a stale segment file.
 pub(crate) fn suffix(kind: StaleSegmentKind) -> &'static str {
-    reason(kind.reason())
+    reason_text(kind.reason())
 }
 
 /// Returns the compaction backlog of a partition and what stalls the log cleaner, or `None` if it is not compacted.
-pub(crate) fn backlog(log: &RetainedLog, judged: &LogRetention) -> Option<String> {
-    let dirty = judged.dirty?;
+pub(crate) fn backlog_text(log: &RetainedLog, verdicts: &LogRetention) -> Option<String> {
+    let dirty = verdicts.dirty?;
     let mut message = format!(
         "The compaction backlog is {} of {}, with up to {} keys.",
         bytes(dirty.dirty_bytes),
@@ -189,28 +197,26 @@ pub(crate) fn backlog(log: &RetainedLog, judged: &LogRetention) -> Option<String
 }
 
 /// Returns why a topic's segments stay: what blocks them, else the reason that keeps the most bytes.
-pub(crate) fn why(topic: &TopicRetention) -> String {
-    let part = |verb: &str, (cause, amount): &(RetentionReason, SegmentAmount)| {
-        format!("{} {verb} by {}", bytes(amount.bytes), reason(*cause))
+pub(crate) fn kept_reason_text(topic: &TopicRetention) -> String {
+    let amount_text = |verb: &str, (cause, amount): &(RetentionReason, SegmentAmount)| {
+        format!("{} {verb} by {}", bytes(amount.bytes), reason_text(*cause))
     };
-    let blocked: Vec<String> = topic.held_by.iter().map(|blocker| part("blocked", blocker)).collect();
+    let blocked: Vec<String> = topic.held_by.iter().map(|blocker| amount_text("blocked", blocker)).collect();
     match topic.kept_by.first() {
         _ if !blocked.is_empty() => blocked.join(", "),
         Some((RetentionReason::Active, amount)) => format!("{} in active segments", bytes(amount.bytes)),
-        Some(kept) => part("kept", kept),
+        Some(kept) => amount_text("kept", kept),
         None => "-".to_owned(),
     }
 }
 
 /// Returns the largest timestamp of a segment. A `*` marks a time that comes from the file, not from a record.
-pub(crate) fn largest(segment: &SegmentFacts) -> String {
-    let is_file_time = segment.time_source == TimeSource::FileTime;
-    let mark = if is_file_time { "*" } else { "" };
-    format!("{}{mark}", day(segment.largest_timestamp))
+pub(crate) fn largest_timestamp_text(segment: &SegmentFacts) -> String {
+    let mark = if segment.time_source == TimeSource::FileTime { "*" } else { "" };
+    format!("{}{mark}", utc_minute(segment.largest_timestamp))
 }
 
-/// Returns a time in UTC to the minute.
-pub(crate) fn day(at: Timestamp) -> String {
+pub(crate) fn utc_minute(at: Timestamp) -> String {
     let full = text::date_time(at, &jiff::tz::TimeZone::UTC);
     match full.rsplit_once(':') {
         Some((minute, _)) => minute.to_owned(),
@@ -218,48 +224,52 @@ pub(crate) fn day(at: Timestamp) -> String {
     }
 }
 
-pub(crate) fn optional_offset(offset: Option<Offset>) -> String {
+pub(crate) fn offset_or_unknown(offset: Option<Offset>) -> String {
     offset.map_or_else(|| UNKNOWN.to_owned(), text::offset)
 }
 
 /// Returns milliseconds as a duration without a sign.
-pub(crate) fn span(ms: Option<i64>) -> String {
+pub(crate) fn span_text(ms: Option<i64>) -> String {
     ms.map_or_else(|| UNKNOWN.to_owned(), |ms| text::duration(ms.unsigned_abs() / 1000))
 }
 
-/// Returns bytes as a size without a sign.
-fn margin(bytes: Option<i64>) -> String {
+fn abs_size(bytes: Option<i64>) -> String {
     bytes.map_or_else(|| UNKNOWN.to_owned(), |bytes| text::bytes(bytes.unsigned_abs()))
 }
 
-/// Explains the verdict on segment `index`.
-pub(crate) fn explain_segment(host: &HostRetention, log: &RetainedLog, judged: &LogRetention, index: usize) -> String {
-    let Some((segment, facts)) = judged.segments.get(index).zip(log.facts.segments.get(index)) else {
+pub(crate) fn explain_segment(
+    host: &HostRetention,
+    log: &RetainedLog,
+    verdicts: &LogRetention,
+    index: usize,
+) -> String {
+    let Some((segment, facts)) = verdicts.segments.get(index).zip(log.facts.segments.get(index)) else {
         return String::new();
     };
     let mut sentences = vec![match (segment.verdict, segment.reason) {
         (verdict, RetentionReason::RetentionUnknown) => explain_unknown(verdict),
         (RetentionVerdict::Delete, _) => explain_deleted(host, log, segment),
         (RetentionVerdict::Held, _) => explain_blocked(log, segment, index),
-        (RetentionVerdict::Compact, _) => explain_compacted(log, judged),
-        _ => explain_kept(log, judged, segment, host.now),
+        (RetentionVerdict::Compact, _) => explain_compacted(log, verdicts),
+        _ => explain_kept(log, verdicts, segment, host.now),
     }];
-    if SegmentFate::of(judged, index) == SegmentFate::Soon && segment.reason != RetentionReason::Time {
+    if SegmentFate::of(verdicts, index) == SegmentFate::Soon && segment.reason != RetentionReason::Time {
         sentences.push("The segment expires within 24 hours.".to_owned());
     }
     if facts.time_source == TimeSource::FileTime {
-        let note = "No record has a timestamp, so Kafka uses the time of the file (*).";
-        sentences.push(note.to_owned());
+        sentences.push("No record has a timestamp, so Kafka uses the time of the file (*).".to_owned());
     }
     // The pane draws the dirty part, so the backlog needs a sentence only if the cleaner has trouble with it.
-    let is_stalled = log.gave_up.is_some() || judged.dirty.is_some_and(|dirty| dirty.is_dense || dirty.is_passed_over);
+    let is_stalled =
+        log.gave_up.is_some() || verdicts.dirty.is_some_and(|dirty| dirty.is_dense || dirty.is_passed_over);
     if segment.verdict != RetentionVerdict::Delete && is_stalled {
-        sentences.extend(backlog(log, judged));
+        sentences.extend(backlog_text(log, verdicts));
     }
     sentences.join(" ")
 }
 
 fn explain_unknown(verdict: RetentionVerdict) -> String {
+    // A segment is held if only the assumed settings would delete it.
     let has_expired = verdict == RetentionVerdict::Held;
     let guess = if has_expired { " Under the assumed settings, this segment has expired." } else { "" };
     format!(
@@ -271,10 +281,10 @@ fn explain_unknown(verdict: RetentionVerdict) -> String {
 fn explain_deleted(host: &HostRetention, log: &RetainedLog, segment: &SegmentRetention) -> String {
     let cause = |reason| match reason {
         RetentionReason::Time => {
-            format!("Its newest record is {} older than retention.ms allows.", span(segment.over_ms))
+            format!("Its newest record is {} older than retention.ms allows.", span_text(segment.over_ms))
         }
         RetentionReason::Size => {
-            format!("Without it, the partition is still {} larger than retention.bytes.", margin(segment.over_bytes))
+            format!("Without it, the partition is still {} larger than retention.bytes.", abs_size(segment.over_bytes))
         }
         _ => format!("All its records are before the log start offset, {}.", text::offset(log.facts.log_start_offset)),
     };
@@ -286,14 +296,14 @@ fn explain_deleted(host: &HostRetention, log: &RetainedLog, segment: &SegmentRet
 
 fn explain_blocked(log: &RetainedLog, segment: &SegmentRetention, index: usize) -> String {
     let facts = &log.facts;
-    let older = optional_offset(segment.held_by);
+    let older = offset_or_unknown(segment.held_by);
     match segment.reason {
         RetentionReason::HighWatermark => match facts.high_watermark.offset() {
             Some(offset) => format!(
                 "Kafka keeps this segment until the high watermark ({}) reaches the end of the segment ({}). The high \
                  watermark advances when all in-sync replicas have the records.",
                 text::offset(offset),
-                optional_offset(facts.next_offset(index)),
+                offset_or_unknown(facts.next_offset(index)),
             ),
             None => "The high watermark is unknown, so krescue cannot predict when Kafka removes this segment.".to_owned(),
         },
@@ -304,7 +314,7 @@ fn explain_blocked(log: &RetainedLog, segment: &SegmentRetention, index: usize) 
         RetentionReason::FutureTimestamp => format!(
             "This segment has a timestamp in the future ({} UTC). Until then, retention.ms deletes neither it nor any later \
              segment. A size limit (retention.bytes) still does.",
-            facts.segments.get(index).map_or_default(|facts| day(facts.largest_timestamp)),
+            facts.segments.get(index).map_or_default(|facts| utc_minute(facts.largest_timestamp)),
         ),
         RetentionReason::NotUploaded if log.limits.evidence.uploaded_until.is_some() => {
             "This segment has expired locally, but Kafka keeps it until it has uploaded it to tiered storage.".to_owned()
@@ -322,14 +332,10 @@ fn explain_blocked(log: &RetainedLog, segment: &SegmentRetention, index: usize) 
             "Kafka neither compacts nor deletes this segment, because the log cleaner failed.".to_owned()
         }
         RetentionReason::OpenTransaction => {
-            let open = facts.open_transaction.map(|open| {
-                let first = text::offset(open.first_offset);
-                format!(" of producer {} (since offset {first})", open.producer_id.0)
+            let owner = facts.open_transaction.map_or_default(|open| {
+                format!(" of producer {} (since offset {})", open.producer_id.0, text::offset(open.first_offset))
             });
-            format!(
-                "Kafka cannot compact this segment until the open transaction{} is committed or aborted.",
-                open.unwrap_or_default()
-            )
+            format!("Kafka cannot compact this segment until the open transaction{owner} is committed or aborted.")
         }
         _ => format!(
             "This segment has expired, but Kafka deletes the oldest segments first, and it keeps segment {older}."
@@ -337,9 +343,9 @@ fn explain_blocked(log: &RetainedLog, segment: &SegmentRetention, index: usize) 
     }
 }
 
-fn explain_compacted(log: &RetainedLog, judged: &LogRetention) -> String {
+fn explain_compacted(log: &RetainedLog, verdicts: &LogRetention) -> String {
     let threshold = log.limits.min_cleanable_dirty_ratio;
-    match judged.dirty {
+    match verdicts.dirty {
         Some(dirty) if !dirty.is_due => format!(
             "The log cleaner compacts this segment when the dirty ratio ({:.2}) exceeds {threshold:.2}.",
             dirty.ratio
@@ -352,15 +358,15 @@ fn explain_compacted(log: &RetainedLog, judged: &LogRetention) -> String {
     }
 }
 
-fn explain_kept(log: &RetainedLog, judged: &LogRetention, segment: &SegmentRetention, now: Timestamp) -> String {
+fn explain_kept(log: &RetainedLog, verdicts: &LogRetention, segment: &SegmentRetention, now: Timestamp) -> String {
     match segment.reason {
         _ if segment.held_by.is_some() => format!(
             "This segment has not expired. It also waits for segment {}, because Kafka deletes the oldest segments first.",
-            optional_offset(segment.held_by)
+            offset_or_unknown(segment.held_by)
         ),
         RetentionReason::Active => {
-            let roll = match judged.active_rolls_at {
-                Some(at) if at > now => format!(" It rolls {}, or when it is full.", roll_time(judged, at, now)),
+            let roll = match verdicts.active_rolls_at {
+                Some(at) if at > now => format!(" It rolls {}, or when it is full.", roll_time(verdicts, at, now)),
                 Some(_) => " It is older than segment.ms, so it rolls at the next append.".to_owned(),
                 None => String::new(),
             };
@@ -368,36 +374,35 @@ fn explain_kept(log: &RetainedLog, judged: &LogRetention, segment: &SegmentReten
         }
         RetentionReason::Time => format!(
             "Kafka keeps this segment for another {}, until its newest record is older than retention.ms.",
-            span(segment.over_ms)
+            span_text(segment.over_ms)
         ),
         RetentionReason::Size => format!(
             "Kafka keeps this segment until the partition has grown by {} (retention.bytes).",
-            margin(segment.over_bytes)
+            abs_size(segment.over_bytes)
         ),
         RetentionReason::Policy => {
-            format!("Retention limits do not apply, because cleanup.policy is {}.", policy(log.limits.policy))
+            format!("Retention limits do not apply, because cleanup.policy is {}.", policy_text(log.limits.policy))
         }
         RetentionReason::Compacted => "The log cleaner has already compacted this segment.".to_owned(),
         RetentionReason::CompactionLag => "This segment is too new to be compacted (min.compaction.lag.ms).".to_owned(),
         RetentionReason::Unlimited => {
             "Kafka keeps this segment forever: the topic has no time limit and no size limit.".to_owned()
         }
-        other => format!("This segment is kept by {}.", reason(other)),
+        other => format!("This segment is kept by {}.", reason_text(other)),
     }
 }
 
-/// Explains why a stale segment file exists and when Kafka removes it.
 pub(crate) fn explain_stale_file(
     log: &RetainedLog,
     file: &StaleSegment,
     now: Timestamp,
     is_broker_running: bool,
 ) -> String {
-    let age = now.0.saturating_sub(file.changed_at.0).max(0);
-    let left = log.config.file_delete_delay_ms.value.saturating_sub(age);
-    let rest = match (file.kind, is_broker_running) {
-        (StaleSegmentKind::Deleted, true) if left >= 0 => {
-            &format!("Kafka removes it in {} (file.delete.delay.ms).", span(Some(left)))
+    let age_ms = now.0.saturating_sub(file.changed_at.0).max(0);
+    let left_ms = log.config.file_delete_delay_ms.value.saturating_sub(age_ms);
+    let removal = match (file.kind, is_broker_running) {
+        (StaleSegmentKind::Deleted, true) if left_ms >= 0 => {
+            &format!("Kafka removes it in {} (file.delete.delay.ms).", span_text(Some(left_ms)))
         }
         (StaleSegmentKind::Deleted, true) => {
             "Its removal is overdue, because the broker was stopped in between. Kafka removes it at the next startup."
@@ -411,23 +416,22 @@ pub(crate) fn explain_stale_file(
         (StaleSegmentKind::Cleaned, false) => "A compaction was interrupted. Kafka removes it at the next startup.",
         (StaleSegmentKind::Swap, _) => "At the next startup, it replaces the segments that it was made from.",
     };
-    format!("This {} file is {} old. {rest}", suffix(file.kind), span(Some(age)))
+    format!("This {} file is {} old. {removal}", suffix(file.kind), span_text(Some(age_ms)))
 }
 
 /// The totals over the partitions that were inspected.
 #[derive(Debug, Default)]
 pub(crate) struct RetentionSummary {
     pub(crate) totals: RetentionTotals,
-    /// The number of partitions with a retention setting that is unknown.
-    pub(crate) unknown: u64,
+    pub(crate) unknown_partitions: u64,
 }
 
 impl RetentionSummary {
-    pub(crate) fn of(host: &HostRetention, judged: &[LogRetention]) -> Self {
+    pub(crate) fn of(host: &HostRetention, verdicts: &[LogRetention]) -> Self {
         let mut summary = Self::default();
-        for (log, judged) in host.logs.iter().zip(judged) {
-            summary.totals += judged.totals;
-            summary.unknown += u64::from(!log.limits.evidence.is_sufficient());
+        for (log, verdicts) in host.logs.iter().zip(verdicts) {
+            summary.totals += verdicts.totals;
+            summary.unknown_partitions += u64::from(!log.limits.evidence.are_limits_known());
         }
         summary
     }
@@ -442,8 +446,8 @@ impl RetentionSummary {
         let next_day = self.totals.next_day;
         let verb = if what_if.is_empty() { "will" } else { "would" };
         let check = format!("Kafka's next retention check {verb} delete");
-        let unknown = plural(self.unknown, "partition", "partitions");
-        let mut lines = vec![match (delete.segments, self.unknown) {
+        let unknown = plural(self.unknown_partitions, "partition", "partitions");
+        let mut lines = vec![match (delete.segments, self.unknown_partitions) {
             (0, 0) => format!("{check} nothing."),
             (_, 0) => format!("{check} {}.", amount(delete)),
             (0, _) => format!("The retention of {unknown} is unknown, so Kafka may delete segments."),

@@ -29,7 +29,7 @@ const TOLERANCE_PERCENT: i64 = 25;
 
 /// What krescue sees now of the cause of a failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum CauseNow {
+pub(crate) enum CauseStatus {
     NoFailure,
     /// A preflight rule has seen that the cause is gone.
     Gone,
@@ -46,58 +46,60 @@ pub(crate) enum CauseNow {
 
 impl LastStop {
     /// Describes how `run`, the last run in the server log `source`, ended. `node` is "broker" or "controller". The
-    /// result has a warning and a next step only if `now` shows that the cause may remain.
-    pub(crate) fn of(node: &str, run: &LastRun, source: String, now: &CauseNow, zone: &TimeZone) -> Self {
-        let at = date_time(run.at, zone);
-        let (outcome, event) = event(node, run, &at);
-        let (whole, short) = match &run.end {
-            ProcessEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
+    /// result has a warning and a next step only if `cause_now` shows that the cause may remain.
+    pub(crate) fn of_run(node: &str, run: &LastRun, source: String, cause_now: &CauseStatus, zone: &TimeZone) -> Self {
+        let at = date_time(run.ended_at, zone);
+        let (outcome, event) = outcome_and_event(node, run, &at);
+        let (full_event, brief_event) = match &run.end {
+            ProcessEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_cause(cause))),
             ProcessEnd::Signal(_) | ProcessEnd::Silent | ProcessEnd::Clean => (event.clone(), event),
         };
-        let earlier = run.earlier_error.as_ref().and(run.error());
-        let earlier = earlier.map(|error| sentence(&format!("the run before it failed: {}", root_of(error))));
-        let failed = run.failed_startups;
+        // Mention the error of an earlier run only if no startup has finished since.
+        let earlier_error = if run.earlier_error.is_some() { run.unresolved_error() } else { None };
+        let earlier = earlier_error.map(|error| sentence(&format!("the run before it failed: {}", root_cause(error))));
+        let failed = run.failed_startup_count;
         let repeats = (failed > 1).then(|| format!("{failed} startups in a row did not finish."));
-        let more = [repeats, earlier, evidence(now, zone)].into_iter().flatten();
-        let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
-        let text = format!("{}{more}", sentence(&whole));
-        let may_remain = matches!(now, CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_));
-        let next = may_remain.then(|| next(run, &source));
+        let remarks = [repeats, earlier, cause_status_text(cause_now, zone)].into_iter().flatten();
+        let remarks = remarks.fold(String::new(), |text, remark| format!("{text} {remark}"));
+        let text = format!("{}{remarks}", sentence(&full_event));
+        let may_remain = matches!(cause_now, CauseStatus::Unknown | CauseStatus::Heap(..) | CauseStatus::Config(_));
+        let next = may_remain.then(|| next_step_text(run, &source));
         let problem = next.as_ref().map(|next| Problem {
             kind: ProblemKind::LastStop,
-            ..Problem::new(code(run), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
+            ..Problem::new(finding_code(run), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
         });
         let is_error = matches!(run.end, ProcessEnd::Error(_));
-        let is_outdated = matches!(now, CauseNow::Outdated(_));
+        let is_outdated = matches!(cause_now, CauseStatus::Outdated(_));
+        // Brokers can share a server log, so a run that names no log dir may be that of another broker.
+        let was_serving = !is_error && !run.log_dirs.is_empty() && run.failed_startup_count == 0;
+        // A log line that seems newer than its file was written in another time zone, so its time is not used.
+        let is_time_plausible = run.ended_at.0 <= run.log_written_at.0 + 1000;
         Self {
-            at: (!is_outdated).then(|| run.at.rfc3339()),
+            at: (!is_outdated).then(|| run.ended_at.rfc3339()),
             outcome: if is_outdated { "unknown" } else { outcome },
             source: Some(source),
             text,
             next,
             problem,
-            brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
+            brief: (!is_outdated).then(|| format!("{}{remarks}", sentence(&brief_event))),
             exception: match &run.end {
-                ProcessEnd::Error(cause) => innermost_exception(&root_of(cause))
+                ProcessEnd::Error(cause) => innermost_exception(&root_cause(cause))
                     .map(|exception| format!("Kafka failed: {}", sentence(exception))),
                 ProcessEnd::Signal(_) | ProcessEnd::Silent | ProcessEnd::Clean => None,
             },
-            is_cause_gone: *now == CauseNow::Gone || *now == CauseNow::NoFailure && run.failed_startups > 1,
+            // Failed startups have the status `NoFailure` if all log dirs have been marked clean since.
+            is_cause_gone: *cause_now == CauseStatus::Gone || (*cause_now == CauseStatus::NoFailure && failed > 1),
             series: FailureSeries {
-                failed: run.failed.clone(),
-                written_at: Some(run.written_at),
+                failed: run.failed_attempts.clone(),
+                log_written_at: Some(run.log_written_at),
                 follows_full_volume: run.has_served_until_full,
                 ..FailureSeries::default()
             },
             is_error,
-            // A log line that seems newer than its file was written in another time zone, so its time is not used.
-            served_until: Some(run.at).filter(|at| {
-                !is_error && !run.log_dirs.is_empty() && run.failed_startups == 0 && at.0 <= run.written_at.0 + 1000
-            }),
+            served_until: (was_serving && is_time_plausible).then_some(run.ended_at),
         }
     }
 
-    /// Describes a broker whose server log was not found.
     pub(crate) fn without_log(node: &str) -> Self {
         Self {
             at: None,
@@ -132,28 +134,28 @@ impl LastStop {
     }
 
     /// Replaces the last stop with a timeout of systemd. `problem` describes it, and is kept as a warning only if that
-    /// timeout has not been raised since (`remains`).
-    pub(crate) fn set_timeout(&mut self, timeout: UnitTimeout, source: String, problem: &Problem, remains: bool) {
-        let change = if remains { "" } else { " That limit no longer applies." };
-        self.at = Some(timeout.at.rfc3339());
+    /// timeout `still_applies`, because nobody has raised it since.
+    pub(crate) fn set_timeout(&mut self, timeout: UnitTimeout, source: String, problem: &Problem, still_applies: bool) {
+        let change = if still_applies { "" } else { " That limit no longer applies." };
+        self.at = Some(timeout.expired_at.rfc3339());
         self.outcome = match timeout.phase {
             TimedPhase::StartPre => "startup_failed",
             TimedPhase::Stop => "killed",
         };
         self.source = Some(source);
         self.text = format!("{}{change}", problem.finding.text);
-        // `brief` is the text for the dashboard's banner. Leave it out if the banner shows `problem` anyway.
-        self.brief = (!remains || problem.kind == ProblemKind::LastStop).then(|| self.text.clone());
+        // The dashboard's banner shows `brief`, unless it shows `problem` anyway: a current one of kind `Unit`.
+        self.brief = (!still_applies || problem.kind == ProblemKind::LastStop).then(|| self.text.clone());
         self.exception = None;
-        self.next = remains.then(|| problem.finding.next.clone());
-        self.problem = remains.then(|| problem.clone());
-        self.is_cause_gone = !remains;
+        self.next = still_applies.then(|| problem.finding.next.clone());
+        self.problem = still_applies.then(|| problem.clone());
+        self.is_cause_gone = !still_applies;
     }
 }
 
 /// Returns the JSON value and the description of how `run` ended.
-fn event(node: &str, run: &LastRun, at: &str) -> (&'static str, String) {
-    match (&run.end, run.failed_startups > 0) {
+fn outcome_and_event(node: &str, run: &LastRun, at: &str) -> (&'static str, String) {
+    match (&run.end, run.failed_startup_count > 0) {
         (ProcessEnd::Error(_), true) => ("startup_failed", format!("the last startup failed at {at}")),
         (ProcessEnd::Error(_), false) => ("crashed", format!("the {node} exited with an error at {at}")),
         (ProcessEnd::Signal(signal), true) => ("startup_stopped", format!("{signal} ended the last startup at {at}")),
@@ -170,44 +172,45 @@ fn event(node: &str, run: &LastRun, at: &str) -> (&'static str, String) {
 }
 
 /// Shortens a long error to its end, where the root cause is.
-fn root_of(cause: &str) -> String {
+fn root_cause(cause: &str) -> String {
     let fatal = crate::observe::server_log::errors_in(cause).next().unwrap_or(cause);
     let fits = |text: &&str| text.chars().count() <= MAX_BRIEF_CHARS;
-    let ends = fatal.match_indices(": ").filter_map(|(at, _)| fatal.get(at + 2..));
-    let end = std::iter::once(fatal).chain(ends.clone()).find(fits);
+    let suffixes = fatal.match_indices(": ").filter_map(|(at, _)| fatal.get(at + 2..));
+    let fitting = std::iter::once(fatal).chain(suffixes.clone()).find(fits);
     let shortened = || {
-        let root = ends.last().unwrap_or(fatal).chars();
+        let root = suffixes.last().unwrap_or(fatal).chars();
         root.take(MAX_BRIEF_CHARS).chain("...".chars()).collect()
     };
-    end.map_or_else(shortened, str::to_owned)
+    fitting.map_or_else(shortened, str::to_owned)
 }
 
 /// Returns the last exception in one of Kafka's errors, without its package and up to the end of its first sentence.
 fn innermost_exception(error: &str) -> Option<&str> {
     let suffix = error.rfind("Exception:").max(error.rfind("Error:"))?;
-    let exception = error.get(error.get(..suffix)?.rfind(['.', ' ']).map_or(0, |at| at + 1)..)?;
+    let name_start = error.get(..suffix)?.rfind(['.', ' ']).map_or(0, |at| at + 1);
+    let exception = error.get(name_start..)?;
     exception.get(..exception.find(". ").unwrap_or(exception.len()))
 }
 
-fn evidence(now: &CauseNow, zone: &TimeZone) -> Option<String> {
-    Some(match now {
-        CauseNow::NoFailure | CauseNow::Blocked | CauseNow::Unknown => return None,
-        CauseNow::Gone => "That cause is gone.".to_owned(),
-        CauseNow::Outdated(at) => {
+fn cause_status_text(cause_now: &CauseStatus, zone: &TimeZone) -> Option<String> {
+    Some(match cause_now {
+        CauseStatus::NoFailure | CauseStatus::Blocked | CauseStatus::Unknown => return None,
+        CauseStatus::Gone => "That cause is gone.".to_owned(),
+        CauseStatus::Outdated(at) => {
             format!("The log dirs were written later, at {}, so this was not the last stop.", date_time(*at, zone))
         }
-        CauseNow::Heap(limit, source) => format!("The heap is now {} ({source}).", bytes(*limit)),
-        CauseNow::Config(Some(file)) => format!("{} has changed since.", file.display()),
-        CauseNow::Config(None) => "The configuration file has not changed since.".to_owned(),
+        CauseStatus::Heap(limit, source) => format!("The heap is now {} ({source}).", bytes(*limit)),
+        CauseStatus::Config(Some(file)) => format!("{} has changed since.", file.display()),
+        CauseStatus::Config(None) => "The configuration file has not changed since.".to_owned(),
     })
 }
 
 /// Returns the finding code that is nearest to the cause.
-fn code(run: &LastRun) -> FindingCode {
-    let Some(cause) = run.error() else {
+fn finding_code(run: &LastRun) -> FindingCode {
+    let Some(cause) = run.unresolved_error() else {
         return FindingCode::HostAdvice;
     };
-    match ErrorCauseKind::of(cause) {
+    match ErrorCauseKind::classify(cause) {
         ErrorCauseKind::Heap => FindingCode::HeapLimit,
         ErrorCauseKind::OpenFiles => FindingCode::OpenFilesLimit,
         ErrorCauseKind::MapCount => FindingCode::MapCountLimit,
@@ -218,21 +221,20 @@ fn code(run: &LastRun) -> FindingCode {
 }
 
 /// Returns what to do before the next start: the known remedy for the run's error, or else general advice.
-fn next(run: &LastRun, source: &str) -> String {
-    let Some(cause) = run.error() else {
+fn next_step_text(run: &LastRun, source: &str) -> String {
+    let Some(cause) = run.unresolved_error() else {
         return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it). An offline recovery shortens the startup."
             .to_owned();
     };
     // The usual remedy for these is a repair of files, but the preflight rules have found nothing to repair.
-    let is_checked = matches!(ErrorCauseKind::of(cause), ErrorCauseKind::Files | ErrorCauseKind::Access);
+    let is_ruled_out = matches!(ErrorCauseKind::classify(cause), ErrorCauseKind::Files | ErrorCauseKind::Access);
     match remedy(cause) {
-        Some(remedy) if !is_checked => sentence(remedy),
+        Some(remedy) if !is_ruled_out => sentence(remedy),
         _ => format!("Fix the cause of this error. The whole error is in {source}."),
     }
 }
 
-/// Returns the step for a failure whose cause may remain: its remedy, and then the start. Only a startup shows whether the
-/// remedy worked.
+/// Returns the step for a failure whose cause may remain: its remedy, and then the start, which shows if that worked.
 pub(crate) fn remedy_then_start(problem: &Problem, start: Option<&str>) -> String {
     let command = start.map_or_else(|| ".".to_owned(), |start| format!(": {start}"));
     format!("{} When that is done, start the broker{command}", problem.finding.next)
@@ -260,7 +262,6 @@ pub(crate) fn missing_environment_file(unit: &str, file: &Path, provider: Option
     }
 }
 
-/// Reports the unit `other`, which `unit` requires.
 pub(crate) fn failed_dependency(unit: &str, other: &str, fault: DependencyFault) -> Problem {
     let name = shell::quote(other);
     let text = |state: &str| format!("The unit {unit} requires {other}, which {state}.");
@@ -299,40 +300,39 @@ pub(crate) fn unexplained_timeout(unit: &str) -> Problem {
 /// Reports the timeout that ended the last run of `unit`.
 pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Problem {
     let seconds = (timeout.waited_ms() + 500) / 1000;
-    let at = date_time(timeout.at, zone);
+    let at = date_time(timeout.expired_at, zone);
     let waited = duration(seconds);
     let name = shell::quote(unit);
-    let longer = MIN_TIMEOUT_S.max(seconds * 2);
+    let longer_secs = MIN_TIMEOUT_S.max(seconds * 2);
     match timeout.phase {
         TimedPhase::StartPre => {
             let text =
                 format!("The last start failed at {at}: an ExecStartPre command of {unit} timed out after {waited}.");
             unit_warning(ProblemKind::LastStop, FindingCode::HostAdvice, text).next(format!(
-                "Fix what ExecStartPre waits for, or set TimeoutStartSec={longer} with systemctl edit {name}."
+                "Fix what ExecStartPre waits for, or set TimeoutStartSec={longer_secs} with systemctl edit {name}."
             ))
         }
         TimedPhase::Stop => {
             let text =
                 format!("The shutdown exceeded TimeoutStopSec after {waited}, so systemd killed the broker at {at}.");
             unit_warning(ProblemKind::Unit, FindingCode::StopTooSlow, text).next(format!(
-                "Set TimeoutStopSec={longer} under [Service], so that the next stop is clean: systemctl edit {name}"
+                "Set TimeoutStopSec={longer_secs} under [Service], so that the next stop is clean: systemctl edit {name}"
             ))
         }
     }
 }
 
-/// Returns the kill risks that the earlier startups and the supervisor show.
+/// Returns a phrase for each thing that could kill the next startup: a probe, a memory limit or a limit of systemd.
 pub(crate) fn kill_risks(history: &StartupHistory) -> Vec<String> {
     let supervision = &history.supervision;
-    let mut found = Vec::new();
-    found.extend(probe_risk(&history.failed, supervision.in_pod));
+    let mut risks = Vec::from_iter(probe_risk(&history.failed, supervision.in_pod));
     if let Some(last) = supervision.kills.last() {
         let times = match supervision.kills.len() {
             1 => "once".to_owned(),
             more => format!("{more} times"),
         };
         let limit = if last.by_cgroup { "at its cgroup's limit" } else { "when the host's memory was full" };
-        found.push(format!(
+        risks.push(format!(
             "the kernel killed java for memory {times} since the host started, most recently pid {} {limit}",
             last.pid
         ));
@@ -345,12 +345,11 @@ pub(crate) fn kill_risks(history: &StartupHistory) -> Vec<String> {
             Some(0) | None => String::new(),
             Some(kills) => format!(", {} so far", text::plural(kills, "kill", "kills")),
         };
-        found.push(format!("the memory limit of its cgroup ({now} of {} used{kills})", bytes(max)));
+        risks.push(format!("the memory limit of its cgroup ({now} of {} used{kills})", bytes(max)));
     }
     if let Some(unit) = &supervision.unit {
-        if let Some((ms, key)) = unit.deadline() {
-            let limit = duration(ms / 1000);
-            found.push(format!("{key}={limit} of {}", unit.name));
+        if let Some((ms, key)) = unit.startup_deadline() {
+            risks.push(format!("{key}={} of {}", duration(ms / 1000), unit.name));
         }
         if let (Some(burst), Some(ms)) = (unit.burst.filter(|burst| *burst > 0), unit.burst_ms) {
             let restarts = match unit.restarts {
@@ -358,13 +357,13 @@ pub(crate) fn kill_risks(history: &StartupHistory) -> Vec<String> {
                 Some(restarts) => format!(", restarted {restarts} times so far"),
             };
             let span = duration(ms / 1000);
-            found.push(format!("systemd stops restarting {} after {burst} starts in {span}{restarts}", unit.name));
+            risks.push(format!("systemd stops restarting {} after {burst} starts in {span}{restarts}", unit.name));
         }
     }
-    found
+    risks
 }
 
-/// Detects a probe: each startup gets a signal after about the same time.
+/// Detects a health probe that kills the broker: each startup gets a signal after about the same time.
 fn probe_risk(failed: &[StartupAttempt], in_pod: bool) -> Option<String> {
     let signaled =
         failed.iter().filter(|attempt| matches!(&attempt.end, StartupEnd::Stopped { signal } if signal == "SIGTERM"));

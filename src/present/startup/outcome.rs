@@ -1,6 +1,6 @@
 //! The result of `krescue watch`: how a broker's startup ended, what happened afterwards, and what to do next.
 
-use super::progress::ended_by;
+use super::progress::end_text_with_kill;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::observe::KernelKill;
 use crate::observe::server_log::{LineTime, LoggedProblem, StartupEnd, StartupEvent, is_hang};
@@ -8,7 +8,6 @@ use crate::plan::preflight::Problem;
 use crate::present::text::plural;
 use crate::terms::CommandLine;
 
-/// What happened to a broker after it started.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum AfterStart {
     /// Nothing went wrong, or the broker did not start.
@@ -27,7 +26,6 @@ pub(crate) enum AfterStart {
     Serving,
 }
 
-/// The evidence that an outcome is based on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StartupEvidence {
     /// The server log, together with the process.
@@ -46,11 +44,10 @@ pub(crate) enum StartupEvidence {
     NoLog,
 }
 
-/// How a startup ended, and what to do next.
 #[derive(Debug)]
 pub(crate) struct StartupOutcome {
     pub(crate) end: StartupEnd,
-    pub(crate) after: AfterStart,
+    pub(crate) after_start: AfterStart,
     /// The time of the last event that the outcome rests on, as the log has it.
     pub(crate) logged_at: Option<LineTime>,
     pub(crate) evidence: StartupEvidence,
@@ -80,7 +77,7 @@ pub(crate) fn is_outage(problem: &LoggedProblem) -> bool {
 impl StartupOutcome {
     /// Returns the value of the JSON field `outcome`.
     pub(crate) fn code(&self) -> &'static str {
-        match (&self.end, &self.after) {
+        match (&self.end, &self.after_start) {
             (_, AfterStart::Serving) => "running",
             (StartupEnd::Up, AfterStart::Died { .. }) => "died_after_start",
             (StartupEnd::Up, AfterStart::Exited) => "exited_after_start",
@@ -96,7 +93,7 @@ impl StartupOutcome {
 
     /// Returns the result as a lower-case fragment.
     pub(crate) fn headline(&self) -> String {
-        match &self.after {
+        match &self.after_start {
             AfterStart::Serving if self.diagnoses.is_empty() && self.losses == 0 => {
                 "this is the log of a running broker, and it shows no known problem".to_owned()
             }
@@ -110,7 +107,7 @@ impl StartupOutcome {
             _ if let (StartupEnd::Died { cause }, StartupEvidence::Fragment) = (&self.end, self.evidence) => {
                 format!("Kafka reported an error, and the input shows no startup: {cause}")
             }
-            AfterStart::Nothing | AfterStart::SyncUnknown => ended_by(&self.end, self.kernel_kill.as_ref()),
+            AfterStart::Nothing | AfterStart::SyncUnknown => end_text_with_kill(&self.end, self.kernel_kill.as_ref()),
         }
     }
 
@@ -139,22 +136,22 @@ impl StartupOutcome {
             (_, StartupEvidence::Excerpt) => Some("the input has no timestamps, so it is unknown when this happened"),
             _ => None,
         };
-        let sync = (self.after == AfterStart::SyncUnknown).then_some(
+        let sync = (self.after_start == AfterStart::SyncUnknown).then_some(
             "it is unknown whether the partitions are in sync, because the metadata log cannot be read here",
         );
         let limits = evidence.into_iter().chain(sync).map(str::to_owned);
         losses.into_iter().chain(limits).collect()
     }
 
-    /// Returns the specific next step.
-    pub(crate) fn step(&self) -> Option<String> {
+    /// Returns the next step for a known cause: its remedy, or else the step of the worst diagnosis.
+    pub(crate) fn specific_step(&self) -> Option<String> {
         let diagnosed = || self.diagnoses.first().map(Diagnosis::step_text);
         self.remedy.map(str::to_owned).or_else(diagnosed)
     }
 
     /// Returns a general next step with its command, for an outcome without a specific remedy.
     pub(crate) fn general_advice(&self) -> Option<(&'static str, CommandLine)> {
-        match (&self.end, &self.after) {
+        match (&self.end, &self.after_start) {
             (_, AfterStart::Serving) => Some(("Check the broker on its host:", CommandLine::status().build())),
             (StartupEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
             (StartupEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {

@@ -1,13 +1,13 @@
-//! The text for the progress and the problems of a broker's startup, for the dashboard and `krescue watch`.
-//!
-//! The progress is also a part of the JSON output of `status`.
+//! The text for the progress and the problems of a broker's startup, for the dashboard, `watch` and `status`.
+//! In a report, `refused` counts the registrations that the controller rejected, and `works` has the partitions that
+//! are being recovered. `bytes_by` and `logs_by` name the source that counts the bytes and the partitions.
 
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
 use super::remedy;
 use crate::observe::server_log::{LoggedProblem, StartupEnd, StartupEvent, StartupPhase, is_hang};
-use crate::observe::{CatchUp, FirstPass, KernelKill, ProgressSource, StartupReport, TimeEstimate};
+use crate::observe::{FirstRetentionPass, IsrCatchUp, KernelKill, ProgressSource, StartupReport, TimeEstimate};
 use crate::present::text::{self, count, plural};
 use crate::terms::Timestamp;
 
@@ -22,7 +22,6 @@ const REPAIR_LOG_DIR: &str = "repair the log dir, then start the broker again";
 /// this many refusals are normal.
 const MAX_NORMAL_REFUSALS: u64 = 9;
 
-/// The description of a problem during startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TroubleText {
     pub code: &'static str,
@@ -43,7 +42,7 @@ impl TroubleText {
         if let Some(cause) = &trouble.cause {
             described.text = format!("{}: {cause}", described.text);
         }
-        if let Some(next) = remedy::urgent(trouble) {
+        if let Some(next) = remedy::urgent_remedy(trouble) {
             described.next = next;
         } else if described.next.is_empty() {
             described.next = remedy::remedy(&described.text).unwrap_or_default();
@@ -118,16 +117,14 @@ impl TroubleText {
         }
     }
 
-    fn at(mut self, dir: &str, log: &str) -> Self {
-        let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-        self.dir = some(dir);
-        self.partition = some(log);
-        self
+    /// Sets the log dir and the partition. An empty name stands for an unknown one.
+    fn at(self, dir: &str, partition: &str) -> Self {
+        let non_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        Self { dir: non_empty(dir), partition: non_empty(partition), ..self }
     }
 }
 
-/// Describes how a startup ended.
-pub(crate) fn ended(end: &StartupEnd) -> String {
+pub(crate) fn end_text(end: &StartupEnd) -> String {
     match end {
         StartupEnd::Up => "the broker is up".to_owned(),
         StartupEnd::Died { cause } if is_hang(cause) => cause.clone(),
@@ -143,9 +140,9 @@ pub(crate) fn ended(end: &StartupEnd) -> String {
 }
 
 /// Describes how a startup ended, including a kill by the kernel.
-pub(crate) fn ended_by(end: &StartupEnd, kernel: Option<&KernelKill>) -> String {
+pub(crate) fn end_text_with_kill(end: &StartupEnd, kernel: Option<&KernelKill>) -> String {
     let Some(kill) = kernel else {
-        return ended(end);
+        return end_text(end);
     };
     let limit = if kill.by_cgroup {
         "its cgroup's memory limit was reached. Raise it, or lower the heap (KAFKA_HEAP_OPTS)"
@@ -156,25 +153,25 @@ pub(crate) fn ended_by(end: &StartupEnd, kernel: Option<&KernelKill>) -> String 
 }
 
 /// Describes how far a broker has caught up, and the age of that information.
-pub(crate) fn catch_up(seen: &CatchUp, now: Timestamp) -> String {
-    let state = match seen.fenced {
+pub(crate) fn catch_up_text(catch_up: &IsrCatchUp, now: Timestamp) -> String {
+    let state = match catch_up.fenced {
         Some(true) => "fenced (no clients yet)",
         Some(false) => "registered",
         None => "not registered yet",
     };
-    let partitions = plural(seen.partitions, "partition", "partitions");
-    let first = seen.first.as_ref().map_or_else(String::new, |first| format!(" (such as {first})"));
-    let sync = match seen.not_in_sync {
-        _ if seen.fenced.is_none() => format!("ISR of {partitions} unknown"),
+    let partitions = plural(catch_up.partitions, "partition", "partitions");
+    let example = catch_up.first.as_ref().map_or_default(|example| format!(" (such as {example})"));
+    let sync = match catch_up.not_in_sync {
+        _ if catch_up.fenced.is_none() => format!("ISR of {partitions} unknown"),
         0 => format!("all {partitions} in sync"),
-        count => format!("{} of {partitions} not in sync yet{first}", text::count(count)),
+        count => format!("{} of {partitions} not in sync yet{example}", text::count(count)),
     };
-    let age = seen.as_of.map_or_else(|| "age unknown".to_owned(), |at| text::age(at, now));
+    let age = catch_up.as_of.map_or_else(|| "age unknown".to_owned(), |at| text::age(at, now));
     format!("{state}, {sync} (metadata log, {age})")
 }
 
 /// Describes what the first retention pass after startup deletes. Returns `None` if it is known to delete nothing.
-pub(crate) fn first_pass(pass: &FirstPass) -> Option<String> {
+pub(crate) fn first_retention_text(pass: &FirstRetentionPass) -> Option<String> {
     let unknown = (!pass.unknown_topics.is_empty()).then(|| {
         format!(
             "the retention of {} is unknown, so the first retention pass may delete from them (see krescue segments)",
@@ -187,13 +184,14 @@ pub(crate) fn first_pass(pass: &FirstPass) -> Option<String> {
     }
 }
 
-fn known_deletions(pass: &FirstPass) -> Option<String> {
+fn known_deletions(pass: &FirstRetentionPass) -> Option<String> {
+    const MAX_TOPICS: usize = 3;
     if pass.segments == 0 {
         return None;
     }
-    let named = pass.topics.iter().take(3);
+    let named = pass.topics.iter().take(MAX_TOPICS);
     let mut named: Vec<String> = named.map(|(topic, bytes)| format!("{topic} {}", text::bytes(*bytes))).collect();
-    if let Some(more) = pass.topics.len().checked_sub(3).filter(|more| *more > 0) {
+    if let more @ 1.. = pass.topics.len().saturating_sub(MAX_TOPICS) {
         named.push(plural(more as u64, "more topic", "more topics"));
     }
     Some(format!(
@@ -204,7 +202,7 @@ fn known_deletions(pass: &FirstPass) -> Option<String> {
     ))
 }
 
-pub(crate) fn phase(phase: StartupPhase) -> &'static str {
+pub(crate) fn phase_label(phase: StartupPhase) -> &'static str {
     match phase {
         StartupPhase::Starting => "starting",
         StartupPhase::Loading => "loading",
@@ -215,25 +213,25 @@ pub(crate) fn phase(phase: StartupPhase) -> &'static str {
 }
 
 /// Describes the progress of a startup in one line: `loading 120 of 400 partitions (42%), about 18 min, until 14:20:31`.
-pub(crate) fn sentence(report: &StartupReport, zone: &TimeZone) -> String {
+pub(crate) fn progress_line(report: &StartupReport, zone: &TimeZone) -> String {
     let activity = activity(report);
     let bytes = report.progress.filter(|progress| progress.bytes_total > 0 && report.phase == StartupPhase::Loading);
     let Some(bytes) = bytes else {
         return activity;
     };
     let percent = text::percent(bytes.bytes_done, bytes.bytes_total).unwrap_or(0);
-    let left = bytes.left.map_or_else(|| "time left unknown".to_owned(), |left| end(left, report.at, zone));
+    let left = bytes.left.map_or_else(|| "time left unknown".to_owned(), |left| time_left_text(left, report.at, zone));
     format!("{activity} ({percent}%), {left}")
 }
 
 /// Returns the time left, its range and the expected end: `about 18 min (15 min to 24 min), until 14:20:31`.
-pub(crate) fn end(left: TimeEstimate, at: Timestamp, zone: &TimeZone) -> String {
+pub(crate) fn time_left_text(left: TimeEstimate, at: Timestamp, zone: &TimeZone) -> String {
     let until = Timestamp(at.0.saturating_add(left.likely_ms));
-    format!("about {}, until {}", spread(left), text::clock(until, zone))
+    format!("about {}, until {}", estimate_with_range(left), text::clock(until, zone))
 }
 
 /// Returns an estimate with its range: `18 min (15 min to 24 min)`.
-pub(crate) fn spread(left: TimeEstimate) -> String {
+pub(crate) fn estimate_with_range(left: TimeEstimate) -> String {
     let [min, likely, max] = [left.least_ms, left.likely_ms, left.most_ms].map(rounded_up);
     if min == max { likely } else { format!("{likely} ({min} to {max})") }
 }
@@ -246,24 +244,27 @@ fn rounded_up(ms: i64) -> String {
 /// rotations. Ages are left out, so that callers can detect a change.
 pub(crate) fn source_state(report: &StartupReport) -> Vec<(&'static str, &'static str, Option<&str>, u64)> {
     let sources = report.sources.iter();
-    sources.map(|of| (of.source.name(), provided(report, of.source), of.trouble.as_deref(), of.turned)).collect()
+    sources
+        .map(|status| {
+            (status.source.name(), counted_by(report, status.source), status.trouble.as_deref(), status.turned)
+        })
+        .collect()
 }
 
 /// Returns the age of the byte progress once it is stale: `threads 12 s ago`.
-pub(crate) fn stale(report: &StartupReport) -> Option<String> {
+pub(crate) fn stale_age_text(report: &StartupReport) -> Option<String> {
     if report.phase != StartupPhase::Loading {
         return None;
     }
-    let by = report.bytes_by?;
-    let source = report.sources.iter().find(|of| of.source == by)?;
-    let at = source.at?;
-    (report.at.0.saturating_sub(at.0) >= STALE_MS).then(|| format!("{} {}", by.name(), text::age(at, report.at)))
+    let source = report.bytes_by?;
+    let at = report.sources.iter().find(|status| status.source == source)?.at?;
+    (report.at.0.saturating_sub(at.0) >= STALE_MS).then(|| format!("{} {}", source.name(), text::age(at, report.at)))
 }
 
 /// Names what a source of progress counts for this report, as a suffix such as ` (bytes, partitions)`.
-fn provided(report: &StartupReport, source: ProgressSource) -> &'static str {
-    let logs = report.dirs.iter().any(|dir| dir.logs_by == Some(source));
-    match (report.bytes_by == Some(source), logs) {
+fn counted_by(report: &StartupReport, source: ProgressSource) -> &'static str {
+    let counts_partitions = report.dirs.iter().any(|dir| dir.logs_by == Some(source));
+    match (report.bytes_by == Some(source), counts_partitions) {
         (true, true) => " (bytes, partitions)",
         (true, false) => " (bytes)",
         (false, true) => " (partitions)",
@@ -272,9 +273,9 @@ fn provided(report: &StartupReport, source: ProgressSource) -> &'static str {
 }
 
 /// Returns where a report's numbers come from and how old they are: `threads (bytes) now, log (partitions) 3 s ago`.
-pub(crate) fn sources(report: &StartupReport, now: Timestamp) -> String {
+pub(crate) fn sources_text(report: &StartupReport, now: Timestamp) -> String {
     let parts = report.sources.iter().map(|source| {
-        let name = format!("{}{}", source.source.name(), provided(report, source.source));
+        let name = format!("{}{}", source.source.name(), counted_by(report, source.source));
         let name = match source.turned {
             0 => name,
             1 => format!("{name} rotated once"),
@@ -292,7 +293,7 @@ pub(crate) fn sources(report: &StartupReport, now: Timestamp) -> String {
 
 /// Returns what the broker is doing, as a lower-case fragment: `loading 120 of 400 partitions`.
 pub(crate) fn activity(report: &StartupReport) -> String {
-    let (done, all) = report.logs();
+    let (done, all) = report.partitions_done_and_total();
     let partitions = format!("{} of {}", count(done), plural(all, "partition", "partitions"));
     let loaded = if all > 0 { format!(" ({partitions} loaded)") } else { String::new() };
     match (report.phase, &report.catch_up) {
@@ -306,19 +307,19 @@ pub(crate) fn activity(report: &StartupReport) -> String {
         (StartupPhase::Loading, _) if all == 0 => "loading partitions".to_owned(),
         (StartupPhase::Loading, _) => format!("loading {partitions}"),
         (StartupPhase::CatchingUp, None) => format!("catching up with the cluster metadata{loaded}"),
-        (StartupPhase::CatchingUp, Some(seen)) => format!("catching up: {}", catch_up(seen, report.at)),
+        (StartupPhase::CatchingUp, Some(state)) => format!("catching up: {}", catch_up_text(state, report.at)),
         (StartupPhase::Opening, _) => format!("getting ready for clients{loaded}"),
         (StartupPhase::Ended, _) if report.end != Some(StartupEnd::Up) => format!("startup ended{loaded}"),
         (StartupPhase::Ended, None) => format!("started{loaded}"),
-        (StartupPhase::Ended, Some(seen)) => format!("started: {}", catch_up(seen, report.at)),
+        (StartupPhase::Ended, Some(state)) => format!("started: {}", catch_up_text(state, report.at)),
     }
 }
 
 /// Returns the work that is done and the total: in bytes if they are known, or else in partitions.
-pub(crate) fn fraction(report: &StartupReport) -> Option<(u64, u64)> {
+pub(crate) fn done_and_total(report: &StartupReport) -> Option<(u64, u64)> {
     let bytes = report.progress.map(|progress| (progress.bytes_done, progress.bytes_total));
     let has_total = |(_, total): &(u64, u64)| *total > 0;
-    bytes.filter(has_total).or(Some(report.logs()).filter(has_total))
+    bytes.filter(has_total).or(Some(report.partitions_done_and_total()).filter(has_total))
 }
 
 /// Returns the percentage, the rate and the time left of a startup that is loading partitions.
@@ -326,14 +327,14 @@ pub(crate) fn figures(report: &StartupReport) -> Vec<String> {
     if report.phase != StartupPhase::Loading {
         return vec![];
     }
-    let percent = fraction(report).and_then(|(done, total)| text::percent(done, total));
+    let percent = done_and_total(report).and_then(|(done, total)| text::percent(done, total));
     let progress = report.progress.filter(|progress| progress.bytes_total > 0);
     let left = progress.and_then(|progress| progress.left).map(|left| format!("{} left", rounded_up(left.likely_ms)));
     let figures = [
         percent.map(|percent| format!("{percent}%")),
         progress.and_then(|progress| progress.bytes_per_s).map(text::rate),
         left,
-        stale(report).map(|age| format!("(last update: {age})")),
+        stale_age_text(report).map(|age| format!("(last update: {age})")),
     ];
     figures.into_iter().flatten().collect()
 }
@@ -345,11 +346,12 @@ pub(crate) fn details(report: &StartupReport, zone: &TimeZone) -> Vec<String> {
     }
     let mut lines = vec![];
     if let Some(progress) = report.progress.filter(|progress| progress.bytes_total > 0) {
-        let read = text::bytes_of(progress.bytes_done, progress.bytes_total);
-        let left = progress.left.map(|left| format!(" Time left: {}.", end(left, report.at, zone)));
-        lines.push(format!("Read {read}.{}", left.unwrap_or_default()));
+        let read = text::bytes_out_of(progress.bytes_done, progress.bytes_total);
+        let left =
+            progress.left.map_or_default(|left| format!(" Time left: {}.", time_left_text(left, report.at, zone)));
+        lines.push(format!("Read {read}.{left}"));
     }
-    lines.extend(report.slowest().map(|dir| format!("The slowest log dir is {}.", dir.path)));
+    lines.extend(report.slowest_dir().map(|dir| format!("The slowest log dir is {}.", dir.path)));
     match report.works.split_first() {
         Some((work, others)) => {
             let more = match others.len() as u64 {
@@ -375,7 +377,6 @@ pub(crate) fn source_problems(report: &StartupReport) -> Vec<String> {
     problems.collect()
 }
 
-/// Returns the JSON value of a phase.
 pub(crate) fn phase_name(phase: StartupPhase) -> &'static str {
     match phase {
         StartupPhase::Starting => "starting",
@@ -405,7 +406,7 @@ pub(crate) struct StatusStartup {
 
 pub(crate) fn status_startup(report: &StartupReport) -> StatusStartup {
     let progress = report.progress;
-    let (logs_done, logs_total) = report.logs();
+    let (logs_done, logs_total) = report.partitions_done_and_total();
     let left = progress.and_then(|progress| progress.left);
     let end = left.map(|left| Timestamp(report.at.0.saturating_add(left.likely_ms)));
     StatusStartup {

@@ -4,14 +4,15 @@
 use crate::format::quantity::short_list;
 use crate::plan::cold_start::{Refill, StartMethod};
 use crate::plan::{ColdStartPlan, MetadataGap, NewestLog, QuorumOutlook, QuorumRepair, StartupSlot};
+use crate::present::leaders::brokers_text;
 use crate::present::metadata::ids_text;
 use crate::present::text::{count, offset, plural};
 use crate::terms::{CommandLine, Placeholder, shell};
 
-const MAX_NAMED: usize = 3;
+const MAX_NAMES: usize = 3;
 
 /// Returns the partitions whose replicas do not all end at the same point.
-pub(crate) fn differing(cluster: &ColdStartPlan) -> impl Iterator<Item = &NewestLog> {
+pub(crate) fn differing_partitions(cluster: &ColdStartPlan) -> impl Iterator<Item = &NewestLog> {
     cluster.partitions.iter().filter(|log| !log.behind.is_empty())
 }
 
@@ -22,24 +23,24 @@ pub(crate) fn headline(cluster: &ColdStartPlan) -> String {
             "DO NOT START: the controllers can elect a leader whose metadata log lacks {}: {}. The brokers would rename \
              those directories to -stray.",
             plural(gap.partitions.len() as u64, "partition", "partitions"),
-            short_list(&gap.partitions, MAX_NAMED)
+            short_list(&gap.partitions, MAX_NAMES)
         );
     }
     let brokers = count(cluster.order.len() as u64);
     let all = plural(cluster.partitions.len() as u64, "partition", "partitions");
-    match differing(cluster).count() as u64 {
+    match differing_partitions(cluster).count() as u64 {
         0 => format!("All {brokers} brokers are stopped. Their replicas are equal in {all}."),
-        some => format!(
+        differing_count => format!(
             "All {brokers} brokers are stopped. Their replicas differ in {} of {all}: some lack records \
              that others have, so it matters which broker becomes leader.",
-            count(some)
+            count(differing_count)
         ),
     }
 }
 
 /// Says that the replicas of a cluster cannot be compared.
 pub(crate) fn duplicate_id_text(cluster_id: Option<&str>, broker: i32) -> String {
-    let cluster = cluster_id.map_or_else(String::new, |id| format!(" of cluster {id}"));
+    let cluster = cluster_id.map_or_default(|id| format!(" of cluster {id}"));
     format!(
         "Two hosts{cluster} report that they are broker {broker}, so the replicas were not \
          compared. Remove the duplicate line, or correct node.id."
@@ -50,7 +51,7 @@ pub(crate) fn duplicate_id_text(cluster_id: Option<&str>, broker: i32) -> String
 pub(crate) fn replica_lines(newest: &NewestLog) -> Vec<String> {
     let mut lines = vec![format!(
         "The newest replica is on {} (log end offset {}, leader epoch {}).",
-        brokers(&newest.newest_on),
+        brokers_text(newest.newest_on.iter().copied()),
         offset(newest.log_end_offset),
         newest.leader_epoch.0,
     )];
@@ -63,7 +64,8 @@ pub(crate) fn replica_lines(newest: &NewestLog) -> Vec<String> {
         format!("Broker {} {lag}{risk}.", replica.broker)
     }));
     if !newest.not_told.is_empty() {
-        lines.push(format!("The ISR also includes {}, whose status is missing.", brokers(&newest.not_told)));
+        let missing = brokers_text(newest.not_told.iter().copied());
+        lines.push(format!("The ISR also includes {missing}, whose status is missing."));
     }
     lines
 }
@@ -133,11 +135,11 @@ pub(crate) fn repair_text(gap: &MetadataGap) -> String {
 }
 
 /// Returns the instruction that precedes the list of refill commands.
-pub(crate) fn refill_first() -> String {
+pub(crate) fn refill_intro() -> String {
     format!(
         "No start order protects all records, so refill the short replicas before you start any \
-    broker. Run {} on the hosts that you copy from, and merge again if it truncates anything. Then run each \
-    command on the named host, as root or as the broker's user. It replaces that host's replica:",
+         broker. Run {} on the hosts that you copy from, and merge again if it truncates anything. Then run each \
+         command on the named host, as root or as the broker's user. It replaces that host's replica:",
         CommandLine::recover()
     )
 }
@@ -154,29 +156,26 @@ pub(crate) fn start_text(method: StartMethod) -> String {
         StartMethod::Order => "Start the brokers in this order, and wait until each is up:".to_owned(),
         StartMethod::RepairMetadata => "Repair the metadata log before you start the brokers:".to_owned(),
         StartMethod::Refill => format!("Run {} on each host, and start the brokers:", CommandLine::preflight()),
-        StartMethod::HoldBack => {
-            format!(
-                "Kafka 4 elects the broker that its controller fences last, whatever the start order. Start the controllers \
+        StartMethod::HoldBack => format!(
+            "Kafka 4 elects the broker that its controller fences last, whatever the start order. Start the controllers \
              alone, and wait for broker.session.timeout.ms. Then run {} on each host before you start its \
              broker. It holds back the broker that would lead, and offers an election where another replica is better. \
              The brokers:",
-                CommandLine::preflight()
-            )
-        }
+            CommandLine::preflight()
+        ),
     }
 }
 
-pub(crate) fn broker_text(place: &StartupSlot) -> String {
-    let voter = if place.is_voter { ", voter" } else { "" };
-    format!("{} (broker {}{voter})", place.host, place.broker)
+pub(crate) fn broker_text(slot: &StartupSlot) -> String {
+    let voter = if slot.is_voter { ", voter" } else { "" };
+    format!("{} (broker {}{voter})", slot.host, slot.broker)
 }
 
 /// Warns that a broker may become the leader of partitions in which it lags. Returns `None` if it cannot.
-pub(crate) fn risk_text(place: &StartupSlot) -> Option<String> {
-    let total = place.endangers.len();
-    let named = place.endangers.iter().take(MAX_NAMED).map(String::as_str);
-    let named = named.collect::<Vec<_>>().join(", ");
-    let more = match total.saturating_sub(MAX_NAMED) as u64 {
+pub(crate) fn risk_text(slot: &StartupSlot) -> Option<String> {
+    let total = slot.endangers.len();
+    let named = slot.endangers.iter().take(MAX_NAMES).map(String::as_str).collect::<Vec<_>>().join(", ");
+    let more = match total.saturating_sub(MAX_NAMES) as u64 {
         0 => String::new(),
         more => format!(" and {} more", count(more)),
     };
@@ -186,9 +185,4 @@ pub(crate) fn risk_text(place: &StartupSlot) -> Option<String> {
              records there, and would truncate them."
         )
     })
-}
-
-fn brokers(broker_ids: &[i32]) -> String {
-    let noun = if broker_ids.len() == 1 { "broker" } else { "brokers" };
-    format!("{noun} {}", ids_text(broker_ids))
 }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::check::verdict::{Label, Urgency};
+use crate::check::verdict::{Urgency, VerdictLabel};
 use crate::plan::version_source::is_stored_guess;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
@@ -57,21 +57,25 @@ impl FleetHost {
         Ok(Self { line, ..host })
     }
 
-    /// Checks whether the host's `status` exited with a code other than 0. Older releases did not for a filling disk.
+    /// Checks whether the host's `status` exited with a code other than 0, or its disk is filling. An older krescue
+    /// on that host exits with 0 for a filling disk.
     pub(crate) fn needs_attention(&self) -> bool {
-        self.exit != 0 || matches!(self.label(), Label::DiskFilling | Label::DiskFull)
+        self.exit != 0 || matches!(self.label(), VerdictLabel::DiskFilling | VerdictLabel::DiskFull)
     }
 
-    fn label(&self) -> Label {
+    fn label(&self) -> VerdictLabel {
         if self.healthy == Some(true) {
-            return Label::Healthy;
+            return VerdictLabel::Healthy;
         }
-        self.health.as_ref().or(self.verdict.as_ref()).map_or(Label::Unknown, |name| Label::of_name(name))
+        self.health
+            .as_ref()
+            .or(self.verdict.as_ref())
+            .map_or(VerdictLabel::Unknown, |name| VerdictLabel::from_json_name(name))
     }
 
     /// Checks whether the broker's process exists, and its verdict is anything but HEALTHY.
-    pub(crate) fn is_unwell(&self) -> bool {
-        self.health.is_some() && self.label() != Label::Healthy
+    pub(crate) fn is_running_unhealthy(&self) -> bool {
+        self.health.is_some() && self.label() != VerdictLabel::Healthy
     }
 
     /// Returns the reason for the verdict of a running broker, or else the state of the host.
@@ -92,8 +96,8 @@ impl FleetHost {
         self.kafka_version.as_ref()?.parse().ok()
     }
 
-    /// Returns a sort key that is greater for a worse host. A startup that deletes valid records is worse than one that
-    /// fails. Among equals, the host that scans more is worse.
+    /// Returns a sort key that is greater for a worse host. Partitions where a startup would delete valid records
+    /// (`undecided_asks`) count most, then a failing startup. Among equals, the host that scans more is worse.
     pub(crate) fn urgency(&self) -> [u64; 10] {
         let counts = &self.preflight;
         // A damaged partition that awaits the choice of a repair does not matter while the broker is running.
@@ -106,14 +110,14 @@ impl FleetHost {
             u64::from(self.label().urgency() == Urgency::Danger),
             u64::from(self.needs_attention()),
             self.exit,
-            u64::from(self.is_unwell()),
+            u64::from(self.is_running_unhealthy()),
             counts.warning,
             self.scan_bytes.unwrap_or(0),
         ]
     }
 
-    /// Takes the log end offsets of the host's replicas, to compare them with other hosts'. Only a stopped broker has
-    /// them.
+    /// Takes the log end offsets of the host's replicas and its state in the controller quorum (`vote`), to compare
+    /// them with other hosts'. Only a stopped broker has them.
     pub(crate) fn take_ends(&mut self) -> Option<DownHost> {
         let node_id = i32::try_from(self.node_id?).ok()?;
         Some(DownHost {
@@ -127,15 +131,16 @@ impl FleetHost {
     /// Returns the host, broker id, state, verdict, the three counts, the bytes to scan and the situation.
     pub(crate) fn cells(&self) -> Vec<String> {
         let counts = &self.preflight;
-        let found = |number: u64| (number > 0 || self.unreadable.is_empty()).then(|| count(number));
+        // With an unreadable log dir, a count of 0 is shown as unknown.
+        let count_cell = |number: u64| (number > 0 || self.unreadable.is_empty()).then(|| count(number));
         let cells = [
             self.name.clone(),
             self.node_id.map(|id| id.to_string()),
             self.broker.clone(),
             Some(self.label().text().to_owned()),
-            found(counts.fatal),
-            found(counts.loss),
-            found(counts.warning),
+            count_cell(counts.fatal),
+            count_cell(counts.loss),
+            count_cell(counts.warning),
             self.scan_bytes.map(bytes),
             self.situation(),
         ];
@@ -146,7 +151,7 @@ impl FleetHost {
 
 pub(crate) fn headline(hosts: &[FleetHost]) -> String {
     let all = plural(hosts.len() as u64, "host", "hosts");
-    let unwell = hosts.iter().filter(|host| host.is_unwell()).count() as u64;
+    let unwell = hosts.iter().filter(|host| host.is_running_unhealthy()).count() as u64;
     match hosts.iter().filter(|host| host.needs_attention()).count() as u64 {
         0 if unwell > 0 => format!("{} of {all} did not report a healthy broker.", count(unwell)),
         0 => format!("{all} reported no local problems. The records were not checked for damage."),
@@ -155,7 +160,7 @@ pub(crate) fn headline(hosts: &[FleetHost]) -> String {
 }
 
 /// Says that a host gave no status. `reason` is its first message, or empty.
-pub(crate) fn silent_text(host: &str, reason: &str) -> String {
+pub(crate) fn no_status_text(host: &str, reason: &str) -> String {
     match reason.trim_end_matches('.') {
         "" => format!("Host {host} gave no status."),
         reason => format!("Host {host} gave no status: {reason}."),

@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::controller::ControllerStatus;
 use super::findings::problem_text;
 use super::startup::progress::StatusStartup;
-use crate::check::verdict::{Label, StartVerdict};
+use crate::check::verdict::{StartVerdict, VerdictLabel};
 use crate::format::file_name::DirName;
 use crate::log::{Damage, FindingCode, Severity};
 use crate::observe::container_engine::{PendingStart, StartPhase};
@@ -25,7 +25,6 @@ use crate::present::facts::BrokerRunState;
 use crate::present::text::{bytes, with_period};
 use crate::terms::{KafkaVersion, rights};
 
-/// How many problems [`PreflightCounts::worst`] lists.
 const MAX_WORST: usize = 5;
 
 /// The state of a broker and its log dirs. An unknown value is `None`.
@@ -38,7 +37,7 @@ pub(crate) struct BrokerStatus {
     pub(crate) verdict_text: Option<String>,
     /// The verdict in any state of the broker, for the metrics.
     #[serde(skip)]
-    pub(crate) label: Label,
+    pub(crate) label: VerdictLabel,
     /// The damage that earlier scans found and that is still on disk.
     pub(crate) damaged: Vec<KnownDamage>,
     /// The number of partitions in all log dirs. `dirs` has this and the other totals for each log dir.
@@ -169,7 +168,7 @@ pub(crate) struct StatusLogDir {
     /// Whether the clean shutdown marker is krescue's.
     #[serde(skip)]
     pub(crate) is_recovered: bool,
-    /// The [`shown_totals`]. The fields below include the metadata log.
+    /// The number of partitions and their size, without the metadata log. The fields below include that log.
     #[serde(skip)]
     pub(crate) shown: (u64, u64),
     pub(crate) logs: Option<u64>,
@@ -180,7 +179,6 @@ pub(crate) struct StatusLogDir {
 }
 
 impl StatusLogDir {
-    /// Adds up the partitions of a log dir.
     pub(crate) fn of(dir: &LogDirPlan, version: KafkaVersion) -> Self {
         let logs = || dir.partitions.iter();
         Self {
@@ -189,8 +187,8 @@ impl StatusLogDir {
                 StopState::Clean => ShutdownState::Clean,
                 StopState::Unclean => ShutdownState::Unclean,
             },
-            is_recovered: dir.is_recovered(version),
-            shown: shown_totals(dir),
+            is_recovered: dir.was_marked_by_krescue(version),
+            shown: partition_totals(dir),
             logs: Some(dir.partitions.len() as u64),
             segments: Some(logs().map(|log| log.segments.len() as u64).sum()),
             bytes: Some(logs().map(segment_bytes).sum()),
@@ -216,18 +214,17 @@ pub(crate) enum ShutdownState {
 }
 
 /// Returns the number of partitions in `dir` and their size. No text or screen counts the metadata log as a partition.
-pub(crate) fn shown_totals(dir: &LogDirPlan) -> (u64, u64) {
+pub(crate) fn partition_totals(dir: &LogDirPlan) -> (u64, u64) {
     let logs = dir.partitions.iter().filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
     (logs.clone().count() as u64, logs.map(segment_bytes).sum())
 }
 
-/// Returns the size of a partition's `.log` files.
 pub(crate) fn segment_bytes(log: &PartitionPlan) -> u64 {
     log.segments.iter().map(|segment| segment.bytes).sum()
 }
 
-/// Describes whether the broker is running and, if it is stopped, how much startup will scan. `listing` has the names and sizes
-/// of the log dirs, and `unreadable` those that this user cannot read completely.
+/// Describes whether the broker is running and, if it is stopped, how much startup will scan. `listing` has the names
+/// and sizes of the log dirs, and `unreadable` those that this user cannot read completely.
 pub(crate) fn state_text(broker_state: &BrokerRunState, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> String {
     match (broker_state, unreadable.first()) {
         (BrokerRunState::Running { pid: Some(pid) }, _) => format!("The broker is running (pid {pid})."),
@@ -271,7 +268,7 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
     let dirs = || listing.log_dirs.iter();
     let history = if dirs().any(|dir| dir.stop == StopState::Unclean && !dir.partitions.is_empty()) {
         " after an unclean shutdown"
-    } else if dirs().any(|dir| dir.is_recovered(listing.kafka_version)) {
+    } else if dirs().any(|dir| dir.was_marked_by_krescue(listing.kafka_version)) {
         ", and was recovered by krescue"
     } else {
         " after a clean shutdown"
@@ -283,9 +280,9 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
     format!("The broker is stopped{history}.{scan}")
 }
 
-/// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal problem
-/// among `others`. `node` is what the stopped node is called.
-pub(crate) fn failure(node: &str, by_rules: &[Problem], others: &[Problem]) -> Option<String> {
+/// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal one
+/// among `others`. `node` is "broker" or "controller".
+pub(crate) fn stopped_failure_text(node: &str, by_rules: &[Problem], others: &[Problem]) -> Option<String> {
     let serious = by_rules.iter().find(|problem| problem.finding.severity >= Severity::Loss);
     let fatal = || others.iter().find(|problem| problem.finding.severity == Severity::Fatal);
     let problem = serious.or_else(fatal)?;

@@ -5,7 +5,7 @@
 use std::fmt::Write as _;
 
 use super::{BrokerStatus, ShutdownState};
-use crate::check::verdict::Label;
+use crate::check::verdict::VerdictLabel;
 use crate::plan::volumes::Pressure;
 use crate::present::facts::BrokerRunState;
 use crate::present::prescan::CrashCost;
@@ -27,7 +27,7 @@ pub(crate) fn metrics(status: &BrokerStatus, subject: &MetricsSubject<'_>) -> St
     let mut gauges = Gauges {
         labels: format!(
             "node_id=\"{}\",cluster_id=\"{}\"",
-            subject.node_id.map_or_else(String::new, |id| id.to_string()),
+            subject.node_id.map_or_default(|id| id.to_string()),
             escape(subject.cluster_id.unwrap_or_default())
         ),
         text: String::new(),
@@ -39,12 +39,12 @@ pub(crate) fn metrics(status: &BrokerStatus, subject: &MetricsSubject<'_>) -> St
     };
     gauges.add("broker_running", "Whether a broker is running on the log dirs.", running);
     // The `verdict` metric uses one label value for both HEALTHY and UNKNOWN, so this gauge tells them apart.
-    let is_healthy = (running == Some(true)).then_some(status.label == Label::Healthy);
+    let is_healthy = (running == Some(true)).then_some(status.label == VerdictLabel::Healthy);
     gauges.add("broker_healthy", "Whether the verdict on the running broker is HEALTHY.", is_healthy);
     gauges.add_labeled(
         "verdict",
         "The verdict on the broker, as a label.",
-        [(label("verdict", &status.label.name()), Some(1))],
+        [(label("verdict", &status.label.json_name()), Some(1))],
     );
     let counts = &status.preflight;
     let by_severity =
@@ -103,14 +103,14 @@ fn add_saved_scans(gauges: &mut Gauges, subject: &MetricsSubject<'_>) {
     gauges.add_labeled(
         "prescan_age_seconds",
         "The time since the last pass of krescue prescan over a log dir.",
-        dirs.map(|(dir, cost)| (dir, cost.saved.map(|scan| scan.age_seconds(subject.now)))),
+        dirs.map(|(dir, cost)| (dir, cost.saved_scan.map(|scan| scan.age_seconds(subject.now)))),
     );
 }
 
+/// Adds the forecast of each volume that Kafka is writing to (`is_served`).
 fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
     let mut add = |name, help, value: fn(&Pressure) -> Option<u64>| {
-        let served = volumes.iter().filter(|volume| volume.is_served);
-        let dirs = served.flat_map(|volume| {
+        let dirs = volumes.iter().filter(|volume| volume.is_served).flat_map(|volume| {
             volume.dirs.iter().map(move |dir| (label("dir", &dir.to_string_lossy()), value(volume)))
         });
         gauges.add_labeled(name, help, dirs);
@@ -118,10 +118,10 @@ fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
     add("volume_write_bytes_per_second", "The writes to the volume of a log dir.", |volume| Some(volume.bytes_per_s()));
     add("volume_full_in_seconds", "The projected time until the volume is full.", Pressure::full_in);
     add("volume_level_bytes", "The usage at which the volume levels off.", |volume| {
-        Some(volume.forecast.outlook.level()?.0)
+        volume.forecast.outlook.level().map(|(bytes, _)| bytes)
     });
     add("volume_level_in_seconds", "The time until it reaches that level.", |volume| {
-        Some(volume.forecast.outlook.level()?.1)
+        volume.forecast.outlook.level().map(|(_, seconds)| seconds)
     });
     add("volume_capacity_bytes", "The usage at which the volume is full.", |volume| Some(volume.forecast.capacity));
 }
@@ -145,6 +145,7 @@ fn add_startup(gauges: &mut Gauges, status: &BrokerStatus) {
     );
 }
 
+/// The output so far, and the labels that every sample has.
 struct Gauges {
     labels: String,
     text: String,
@@ -155,7 +156,6 @@ impl Gauges {
         self.add_labeled(name, help, [(String::new(), value)]);
     }
 
-    /// Adds a gauge with one sample for each further [`label`].
     fn add_labeled<T: Into<i128>>(
         &mut self,
         name: &str,
@@ -181,7 +181,7 @@ fn label(name: &str, value: &str) -> String {
     format!(",{name}=\"{}\"", escape(value))
 }
 
-/// Escapes a label's value. The format has no escape for control characters other than the newline, so they are shown as in text.
+/// Escapes a label's value. The format has an escape only for the newline, so other control characters get krescue's.
 fn escape(text: &str) -> String {
     let lines: Vec<_> = text.split('\n').map(printable).collect();
     lines.join("\n").replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")

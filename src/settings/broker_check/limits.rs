@@ -30,174 +30,173 @@ const GROUP_SETTINGS: [&str; 6] = [
 const MINIMUMS: [(&str, i64); 4] =
     [("log.roll.ms", 1), ("log.roll.jitter.ms", 0), ("log.cleaner.threads", 1), ("offsets.commit.required.acks", -1)];
 
-/// The same for the components of a broker. With a smaller value it fails or never registers with the controller.
+/// Minimums for a node with the broker role. With a smaller value it fails or never registers with the controller.
 const BROKER_MINIMUMS: [(&str, i64); 3] =
     [("log.flush.interval.ms", 0), ("initial.broker.registration.timeout.ms", 1), ("server.max.startup.time.ms", 1)];
 
 pub(super) fn check(config: &mut CheckedConfig) {
     for (key, min) in MINIMUMS {
-        at_least(config, key, min);
+        check_at_least(config, key, min);
     }
     for (lower, upper) in AT_MOST {
-        at_most(config, lower, upper);
+        check_at_most(config, lower, upper);
     }
-    groups(config);
-    retention(config);
-    cleaner_buffer(config);
-    sockets(config);
-    connection_overrides(config);
-    named_values(config);
-    let role = NodeRole::of(config);
+    check_groups(config);
+    check_retention(config);
+    check_cleaner_buffer(config);
+    check_sockets(config);
+    check_connection_overrides(config);
+    check_codecs_and_level(config);
+    let role = NodeRole::from_config(config);
     if role.is_some_and(|role| role != NodeRole::ZooKeeperBroker) {
-        at_most(config, "metadata.log.segment.min.bytes", "metadata.log.segment.bytes");
+        check_at_most(config, "metadata.log.segment.min.bytes", "metadata.log.segment.bytes");
     }
     if role.is_some_and(NodeRole::is_broker) {
         for (key, min) in BROKER_MINIMUMS {
-            at_least(config, key, min);
+            check_at_least(config, key, min);
         }
         if !config.is_set("log.flush.interval.ms") {
-            at_least(config, "log.flush.scheduler.interval.ms", 0);
+            check_at_least(config, "log.flush.scheduler.interval.ms", 0);
         }
-        at_most(config, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
+        check_at_most(config, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
         if config.is_enabled("remote.log.storage.system.enable") {
-            tiered_storage(config);
+            check_tiered_storage(config);
         }
     }
 }
 
-fn at_least(config: &mut CheckedConfig, key: &str, min: i64) {
+fn check_at_least(config: &mut CheckedConfig, key: &str, min: i64) {
     if config.number(key).is_some_and(|number| number < min) {
-        config.expect(key, &format!("at least {min}"));
+        config.reject_expecting(key, &format!("at least {min}"));
     }
 }
 
-fn at_most(config: &mut CheckedConfig, lower: &str, upper: &str) -> Option<()> {
+fn check_at_most(config: &mut CheckedConfig, lower: &str, upper: &str) -> Option<()> {
     if config.number(lower)? > config.number(upper)? {
-        conflict(config, lower, "must not be greater than", upper);
+        reject_conflict(config, lower, "must not be greater than", upper);
     }
     Some(())
 }
 
-fn less_than(config: &mut CheckedConfig, lower: &str, upper: &str) -> Option<()> {
+fn check_less_than(config: &mut CheckedConfig, lower: &str, upper: &str) -> Option<()> {
     if config.number(lower)? >= config.number(upper)? {
-        conflict(config, lower, "must be less than", upper);
+        reject_conflict(config, lower, "must be less than", upper);
     }
     Some(())
 }
 
-/// Rejects the one of two keys that is set, or the first.
-fn conflict(config: &mut CheckedConfig, first: &str, relation: &str, second: &str) {
+/// Rejects `first` if it is set, and else `second`.
+fn reject_conflict(config: &mut CheckedConfig, first: &str, relation: &str, second: &str) {
     let text = format!("{} {relation} {}.", config.describe(first), config.describe(second));
     let key = if config.is_set(first) { first } else { second };
     config.reject(key, text, "Change one of the two.");
 }
 
-fn groups(config: &mut CheckedConfig) {
+fn check_groups(config: &mut CheckedConfig) {
     for group in ["group.consumer", "group.share", "group.streams"] {
         for name in GROUP_SETTINGS {
             let key = format!("{group}.{name}");
-            at_most(config, &format!("{group}.min.{name}"), &key);
-            at_most(config, &key, &format!("{group}.max.{name}"));
+            check_at_most(config, &format!("{group}.min.{name}"), &key);
+            check_at_most(config, &key, &format!("{group}.max.{name}"));
         }
         if config.release.is_at_least(4, 0) {
             let heartbeat = format!("{group}.heartbeat.interval.ms");
-            less_than(config, &heartbeat, &format!("{group}.session.timeout.ms"));
+            check_less_than(config, &heartbeat, &format!("{group}.session.timeout.ms"));
         }
     }
-    at_most(config, "group.share.max.size", "group.share.max.share.sessions");
+    check_at_most(config, "group.share.max.size", "group.share.max.share.sessions");
     let key = "share.coordinator.snapshot.update.records.per.snapshot";
     if config.number(key).is_some_and(|records| records > 500) {
-        config.expect(key, "at most 500");
+        config.reject_expecting(key, "at most 500");
     }
     let key = "group.share.assignors";
     if config.release.keys().contains_key(key) && config.list(key).is_some_and(|all| all.len() != 1) {
-        config.expect(key, "exactly one assignor");
+        config.reject_expecting(key, "exactly one assignor");
     }
     let key = "group.coordinator.rebalance.protocols";
-    let protocols = config.list(key);
-    if protocols.is_some_and(|protocols| !protocols.iter().any(|protocol| protocol == "classic")) {
-        config.expect(key, "a list that includes classic");
+    if config.list(key).is_some_and(|protocols| !protocols.iter().any(|protocol| protocol == "classic")) {
+        config.reject_expecting(key, "a list that includes classic");
     }
 }
 
 /// Returns the key that sets the retention time, and that time in milliseconds.
 fn retention_time(config: &CheckedConfig) -> Option<(&'static str, i64)> {
-    let finer = [("log.retention.ms", 1), ("log.retention.minutes", 60_000)];
-    let set = finer.into_iter().find(|(key, _)| config.is_set(key));
-    let (key, unit) = set.unwrap_or(("log.retention.hours", 3_600_000));
+    let finer_units = [("log.retention.ms", 1), ("log.retention.minutes", 60_000)];
+    let configured = finer_units.into_iter().find(|(key, _)| config.is_set(key));
+    let (key, unit) = configured.unwrap_or(("log.retention.hours", 3_600_000));
     Some((key, config.number(key)?.saturating_mul(unit)))
 }
 
-fn retention(config: &mut CheckedConfig) {
+fn check_retention(config: &mut CheckedConfig) {
     if let Some((key, 0)) = retention_time(config) {
-        config.expect(key, "at least 1, or -1 for no limit");
+        config.reject_expecting(key, "at least 1, or -1 for no limit");
     }
 }
 
-fn cleaner_buffer(config: &mut CheckedConfig) -> Option<()> {
+fn check_cleaner_buffer(config: &mut CheckedConfig) -> Option<()> {
     let buffer = "log.cleaner.dedupe.buffer.size";
     let threads = "log.cleaner.threads";
     if config.number(buffer)?.checked_div(config.number(threads)?)? <= 1 << 20 {
-        conflict(config, buffer, "must be more than 1 MiB for each of", threads);
+        reject_conflict(config, buffer, "must be more than 1 MiB for each of", threads);
     }
     Some(())
 }
 
-fn sockets(config: &mut CheckedConfig) {
+fn check_sockets(config: &mut CheckedConfig) {
     if config.number("queued.max.request.bytes").is_some_and(|bytes| bytes > 0) {
-        at_most(config, "socket.request.max.bytes", "queued.max.request.bytes");
+        check_at_most(config, "socket.request.max.bytes", "queued.max.request.bytes");
     }
     if config.number("connections.max.idle.ms").is_some_and(|idle| idle >= 0) {
-        less_than(config, "connection.failed.authentication.delay.ms", "connections.max.idle.ms");
+        check_less_than(config, "connection.failed.authentication.delay.ms", "connections.max.idle.ms");
     }
     for key in ["socket.receive.buffer.bytes", "socket.send.buffer.bytes"] {
         if config.number(key).is_some_and(|bytes| bytes == 0 || bytes < -1) {
-            config.expect(key, "at least 1, or -1 for the default of the system");
+            config.reject_expecting(key, "at least 1, or -1 for the default of the system");
         }
     }
 }
 
-fn connection_overrides(config: &mut CheckedConfig) -> Option<()> {
+fn check_connection_overrides(config: &mut CheckedConfig) -> Option<()> {
     let key = "max.connections.per.ip.overrides";
-    let text = config.text(key)?;
+    let text = config.value(key)?;
     let is_valid = |entry: &str| {
         let (host, count) = entry.rsplit_once(':').unwrap_or_default();
         is_host(host.trim()) && java::parse_i32(count.trim()).is_some()
     };
     if !split_list(text.trim_end_matches([',', ' ', '\t'])).into_iter().all(is_valid) {
-        config.expect(key, "a comma-separated list of HOST:COUNT");
+        config.reject_expecting(key, "a comma-separated list of HOST:COUNT");
     } else if text.is_empty() {
-        at_least(config, "max.connections.per.ip", 1);
+        check_at_least(config, "max.connections.per.ip", 1);
     }
     Some(())
 }
 
 /// Checks the keys whose values select a variant that the definition does not list.
-fn named_values(config: &mut CheckedConfig) {
-    let codecs = ["offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"];
-    for key in codecs {
+fn check_codecs_and_level(config: &mut CheckedConfig) {
+    for key in ["offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"] {
         if config.number(key).is_some_and(|id| !(0..=4).contains(&id)) {
-            config.expect(key, "a number from 0 to 4");
+            config.reject_expecting(key, "a number from 0 to 4");
         }
     }
-    let level = config.text("metrics.recording.level").map(|level| level.to_uppercase());
+    let level = config.value("metrics.recording.level").map(|level| level.to_uppercase());
     if level.is_some_and(|level| !["INFO", "DEBUG", "TRACE"].contains(&level.as_str())) {
-        config.expect("metrics.recording.level", "one of INFO, DEBUG, TRACE");
+        config.reject_expecting("metrics.recording.level", "one of INFO, DEBUG, TRACE");
     }
 }
 
-fn tiered_storage(config: &mut CheckedConfig) {
+fn check_tiered_storage(config: &mut CheckedConfig) {
     if !config.is_set("remote.log.storage.manager.class.name") {
-        config.require("remote.log.storage.manager.class.name", "Tiered storage needs it.");
+        config.reject_missing("remote.log.storage.manager.class.name", "Tiered storage needs it.");
     }
     let bytes = config.number("log.retention.bytes").map(|bytes| ("log.retention.bytes", bytes));
     let totals = [("log.local.retention.ms", retention_time(config)), ("log.local.retention.bytes", bytes)];
     for (local_key, total) in totals {
+        // A retention of -1 means no limit.
         if let (Some(local), Some((total_key, total))) = (config.number(local_key), total)
             && total >= 0
             && (local == -1 || local > total)
         {
-            conflict(config, local_key, "must not keep more than", total_key);
+            reject_conflict(config, local_key, "must not keep more than", total_key);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
 
-use super::roles::{MIGRATION, NodeRole, VOTERS, id_key};
+use super::roles::{MIGRATION, NodeRole, VOTERS, node_id_key};
 use super::value::{parse_voter, split_address};
 use super::{CheckedConfig, ConfigIssueKind};
 use crate::settings::broker_login::PROTOCOLS;
@@ -36,69 +36,72 @@ impl Listener {
 
     /// Returns whether the two cannot both be bound. An IPv4 and an IPv6 address may share a port.
     fn collides_with(&self, other: &Self) -> bool {
-        let is_ipv4 = |of: &Self| of.host.parse().ok().map(|ip: IpAddr| ip.is_ipv4());
+        let is_ipv4 = |listener: &Self| listener.host.parse().ok().map(|ip: IpAddr| ip.is_ipv4());
         let families_differ = is_ipv4(self).zip(is_ipv4(other)).is_some_and(|(a, b)| a != b);
         self.port != 0 && self.port == other.port && !families_differ
     }
 }
 
 /// The listener settings, each of which is valid by itself.
-struct Network {
+struct ListenerSetup {
     role: NodeRole,
+    /// The entries of `listeners`.
     bound: Vec<Listener>,
     /// The entries of `advertised.listeners`, if it is set.
     advertised: Option<Vec<Listener>>,
     /// The entries of `controller.listener.names` as they are written.
     controller_names: Vec<String>,
+    /// The security protocol of each listener name.
     protocols: BTreeMap<String, String>,
 }
 
 pub(super) fn check(config: &mut CheckedConfig) {
-    let Some(network) = Network::parse(config) else {
+    let Some(setup) = ListenerSetup::parse(config) else {
         return;
     };
-    network.check_prefixed_keys(config);
-    network.check_early_start(config);
-    if network.check_controller_listeners(config).is_some() {
-        network.check_advertised(config);
-        network.check_inter_broker(config);
-        network.check_own_voter_port(config);
+    setup.check_prefixed_keys(config);
+    setup.check_early_start(config);
+    if setup.check_controller_listeners(config).is_some() {
+        setup.check_advertised(config);
+        setup.check_inter_broker(config);
+        setup.check_own_voter_port(config);
     }
 }
 
-impl Network {
+impl ListenerSetup {
     fn parse(config: &mut CheckedConfig) -> Option<Self> {
         let bound = parse_listeners(config, LISTENERS);
         let advertised = parse_listeners(config, ADVERTISED);
         let protocols = parse_protocols(config);
-        let mut network = Self {
-            role: NodeRole::of(config)?,
+        let mut setup = Self {
+            role: NodeRole::from_config(config)?,
             bound: bound?,
             advertised: config.is_set(ADVERTISED).then_some(advertised?),
             controller_names: controller_names(config)?,
             protocols: protocols?,
         };
-        if network.controller_names.is_empty() && network.needs_controllers(config) {
-            config.require(CONTROLLER_NAMES, "Kafka needs it to talk to the controllers.");
+        if setup.controller_names.is_empty() && setup.needs_controllers(config) {
+            config.reject_missing(CONTROLLER_NAMES, "Kafka needs it to talk to the controllers.");
             return None;
         }
-        network.add_default_protocols(config)?;
-        let advertised = network.advertised.iter().flatten();
-        let bound = network.bound.iter().map(|listener| (LISTENERS, listener));
+        setup.add_default_protocols(config)?;
+        let advertised = setup.advertised.iter().flatten();
+        let bound = setup.bound.iter().map(|listener| (LISTENERS, listener));
         let mut all = bound.chain(advertised.map(|listener| (ADVERTISED, listener)));
-        if let Some((key, _)) = all.find(|(_, listener)| !network.protocols.contains_key(&listener.name)) {
+        if let Some((key, _)) = all.find(|(_, listener)| !setup.protocols.contains_key(&listener.name)) {
             let expected = format!("each listener name to be in {}", config.describe(PROTOCOL_MAP));
-            config.expect(key, &expected);
+            config.reject_expecting(key, &expected);
             return None;
         }
-        Some(network)
+        Some(setup)
     }
 
     fn needs_controllers(&self, config: &CheckedConfig) -> bool {
         self.role != NodeRole::ZooKeeperBroker || config.is_enabled(MIGRATION)
     }
 
-    /// Without a protocol map, and without a secured listener, the controller listeners are PLAINTEXT.
+    /// Makes the controller listeners PLAINTEXT, as Kafka does if there is no protocol map and no listener is named
+    /// after a secure protocol. Returns `None` if it rejects a repeated name, which Kafka does here from 4.1 on.
     fn add_default_protocols(&mut self, config: &mut CheckedConfig) -> Option<()> {
         let is_secured = |name: &String| name != "PLAINTEXT" && PROTOCOLS.contains(&name.as_str());
         let names = self.bound.iter().map(|listener| &listener.name);
@@ -107,7 +110,7 @@ impl Network {
             let names = self.controller_names.iter();
             let distinct: BTreeSet<&String> = names.clone().collect();
             if distinct.len() < names.len() && config.release.is_at_least(4, 1) {
-                config.expect(CONTROLLER_NAMES, "each name only once");
+                config.reject_expecting(CONTROLLER_NAMES, "each name only once");
                 return None;
             }
             self.protocols.extend(names.map(|name| (name.clone(), "PLAINTEXT".to_owned())));
@@ -144,8 +147,8 @@ impl Network {
                 }
             }
             if self.protocols.get(&listener.name).is_some_and(|protocol| protocol.ends_with("SSL")) {
-                check_store(config, &prefix, "ssl.keystore.location");
-                check_store(config, &prefix, "ssl.truststore.location");
+                check_store_exists(config, &prefix, "ssl.keystore.location");
+                check_store_exists(config, &prefix, "ssl.truststore.location");
             }
         }
     }
@@ -153,26 +156,27 @@ impl Network {
     fn check_early_start(&self, config: &mut CheckedConfig) {
         let names = config.list("early.start.listeners").unwrap_or_default();
         if !names.iter().all(|name| self.is_bound(name)) {
-            config.expect("early.start.listeners", "names of listeners, in upper case");
+            config.reject_expecting("early.start.listeners", "names of listeners, in upper case");
         }
     }
 
     /// Checks `controller.listener.names` against the node's roles. Returns `None` if it rejects the value.
     fn check_controller_listeners(&self, config: &mut CheckedConfig) -> Option<()> {
         let names = &self.controller_names;
-        let bound = names.iter().filter(|name| self.is_bound(name)).count();
+        let bound_names = names.iter().filter(|name| self.is_bound(name)).count();
         let has_protocol = |name: &String| self.protocols.contains_key(&name.to_uppercase());
-        let has_repeats = bound > self.bound.len() && config.release.is_at_least(3, 9);
+        // There can be more bound names than listeners only if `controller.listener.names` repeats a name.
+        let has_repeats = bound_names > self.bound.len() && config.release.is_at_least(3, 9);
         let listeners = config.describe(LISTENERS);
         let expected = match self.role {
             _ if !self.needs_controllers(config) && !names.is_empty() => "no value in ZooKeeper mode".to_owned(),
-            NodeRole::Broker if bound > 0 => {
+            NodeRole::Broker if bound_names > 0 => {
                 format!("no name from {listeners} on a node without the controller role")
             }
             NodeRole::Broker if !names.iter().all(has_protocol) => {
                 format!("names from {}", config.describe(PROTOCOL_MAP))
             }
-            NodeRole::Controller | NodeRole::Combined if bound < names.len() => {
+            NodeRole::Controller | NodeRole::Combined if bound_names < names.len() => {
                 format!("names from {listeners}, in upper case")
             }
             NodeRole::Controller if !self.bound.iter().all(|listener| self.is_controller(listener)) || has_repeats => {
@@ -180,25 +184,25 @@ impl Network {
             }
             _ => return Some(()),
         };
-        config.expect(CONTROLLER_NAMES, &expected);
+        config.reject_expecting(CONTROLLER_NAMES, &expected);
         None
     }
 
     fn check_advertised(&self, config: &mut CheckedConfig) {
         let (key, announced) = self.announced();
         let advertised = || self.advertised.iter().flatten();
-        let is_before_3_9 = !config.release.is_at_least(3, 9) && self.role != NodeRole::ZooKeeperBroker;
-        if is_before_3_9 && self.role == NodeRole::Controller && self.advertised.is_some() {
-            config.expect(key, "no value on a node without the broker role before release 3.9");
-        } else if is_before_3_9 && advertised().any(|listener| self.is_controller(listener)) {
-            config.expect(key, "no controller listener before release 3.9");
+        let is_kraft_before_3_9 = !config.release.is_at_least(3, 9) && self.role != NodeRole::ZooKeeperBroker;
+        if is_kraft_before_3_9 && self.role == NodeRole::Controller && self.advertised.is_some() {
+            config.reject_expecting(key, "no value on a node without the broker role before release 3.9");
+        } else if is_kraft_before_3_9 && advertised().any(|listener| self.is_controller(listener)) {
+            config.reject_expecting(key, "no controller listener before release 3.9");
         } else if advertised().chain(announced.iter().copied()).any(|listener| listener.host == "0.0.0.0") {
             let text = format!("{} would announce 0.0.0.0, which Kafka does not allow.", config.describe(key));
             config.reject(key, text, "Set advertised.listeners to an address that clients can reach.");
         } else if self.role.is_broker() && announced.is_empty() {
-            config.expect(key, "a listener that is not in controller.listener.names");
+            config.reject_expecting(key, "a listener that is not in controller.listener.names");
         } else if self.role.is_broker() && !announced.iter().all(|listener| self.is_bound(&listener.name)) {
-            config.expect(key, &format!("only listener names from {}", config.describe(LISTENERS)));
+            config.reject_expecting(key, &format!("only listener names from {}", config.describe(LISTENERS)));
         }
     }
 
@@ -211,30 +215,31 @@ impl Network {
             return None;
         }
         let key = if is_named { INTER_BROKER_NAME } else { INTER_BROKER_PROTOCOL };
-        let name = config.text(key)?.to_uppercase();
+        let name = config.value(key)?.to_uppercase();
         let protocol = if is_named { self.protocols.get(&name) } else { Some(&name) };
         let Some(protocol) = protocol else {
-            config.expect(key, &format!("a name from {}", config.describe(PROTOCOL_MAP)));
+            config.reject_expecting(key, &format!("a name from {}", config.describe(PROTOCOL_MAP)));
             return None;
         };
-        let (list, announced) = self.announced();
-        config.text(list)?;
+        let (list_key, announced) = self.announced();
+        // If that list was rejected, the names in it prove nothing.
+        config.value(list_key)?;
         let is_announced = |name: &str| announced.iter().any(|listener| listener.name == name);
         if self.role.is_broker() && !is_announced(&name) {
             let text =
-                format!("{} does not name a broker listener of {}.", config.describe(key), config.describe(list));
+                format!("{} does not name a broker listener of {}.", config.describe(key), config.describe(list_key));
             config.reject(key, text, &format!("Set {INTER_BROKER_NAME} to the listener that other brokers use."));
         } else if is_named && self.controller_names.contains(&name) && config.release.is_at_least(4, 0) {
-            config.expect(key, "a name that is not in controller.listener.names");
+            config.reject_expecting(key, "a name that is not in controller.listener.names");
         } else if protocol.starts_with("SASL") {
             check_mechanism(config, &name);
         }
         if config.is_set(CONTROL_PLANE) && !config.release.is_at_least(4, 0) {
-            let control_plane = config.text(CONTROL_PLANE)?.to_uppercase();
+            let control_plane = config.value(CONTROL_PLANE)?.to_uppercase();
             if self.role != NodeRole::ZooKeeperBroker {
-                config.expect(CONTROL_PLANE, "no such setting in KRaft mode");
+                config.reject_expecting(CONTROL_PLANE, "no such setting in KRaft mode");
             } else if control_plane == name || !is_announced(&control_plane) {
-                config.expect(CONTROL_PLANE, "an advertised listener other than the inter-broker one");
+                config.reject_expecting(CONTROL_PLANE, "an advertised listener other than the inter-broker one");
             }
         }
         Some(())
@@ -242,7 +247,7 @@ impl Network {
 
     /// Reports a voter that does not listen where the quorum looks for it. A proxy could make that work.
     fn check_own_voter_port(&self, config: &mut CheckedConfig) -> Option<()> {
-        let id = config.number(id_key(config))?;
+        let id = config.number(node_id_key(config))?;
         let voters = config.list(VOTERS)?;
         let mut voters = voters.iter().filter_map(|voter| parse_voter(voter));
         let (_, port) = voters.rfind(|(voter, _)| i64::from(*voter) == id)?;
@@ -264,7 +269,7 @@ fn parse_listeners(config: &mut CheckedConfig, key: &str) -> Option<Vec<Listener
     let entries = config.list(key)?;
     let listeners: Option<Vec<_>> = entries.iter().map(|entry| Listener::parse(entry)).collect();
     let Some(listeners) = listeners else {
-        config.expect(key, "a comma-separated list of NAME://HOST:PORT");
+        config.reject_expecting(key, "a comma-separated list of NAME://HOST:PORT");
         return None;
     };
     for (at, listener) in listeners.iter().enumerate() {
@@ -276,25 +281,25 @@ fn parse_listeners(config: &mut CheckedConfig, key: &str) -> Option<Vec<Listener
         } else {
             continue;
         };
-        config.expect(key, &format!("a different {shared} for each listener"));
+        config.reject_expecting(key, &format!("a different {shared} for each listener"));
         return None;
     }
     Some(listeners)
 }
 
 fn parse_protocols(config: &mut CheckedConfig) -> Option<BTreeMap<String, String>> {
-    let text = config.text(PROTOCOL_MAP)?.to_uppercase();
+    let text = config.value(PROTOCOL_MAP)?.to_uppercase();
     // Java's `split` drops empty entries at the end only.
     let entries = super::value::split_list(text.trim_end_matches([',', ' ', '\t']));
     let parse = |entry: &str| {
         let (name, protocol) = entry.rsplit_once(':')?;
-        let protocol = PROTOCOLS.iter().find(|of| **of == protocol.trim())?;
+        let protocol = PROTOCOLS.iter().find(|known| **known == protocol.trim())?;
         Some((name.trim().to_owned(), (*protocol).to_owned()))
     };
     let protocols: Option<_> = entries.into_iter().map(parse).collect();
     if protocols.is_none() {
         let expected = format!("a comma-separated list of NAME:PROTOCOL, with one of {}", PROTOCOLS.join(", "));
-        config.expect(PROTOCOL_MAP, &expected);
+        config.reject_expecting(PROTOCOL_MAP, &expected);
     }
     protocols
 }
@@ -304,35 +309,41 @@ fn controller_names(config: &CheckedConfig) -> Option<Vec<String>> {
         return config.list(CONTROLLER_NAMES);
     }
     // Before 4.1 a space after a comma becomes a part of the name.
-    let text = config.text(CONTROLLER_NAMES)?;
+    let text = config.value(CONTROLLER_NAMES)?;
     let names = text.trim_end_matches(',').split_terminator(',');
     Some(names.map(str::to_owned).collect())
 }
 
 /// Returns `key` with the listener's prefix if that is set, else `key`.
-fn for_listener(config: &CheckedConfig, prefix: &str, key: &str) -> String {
+fn effective_key(config: &CheckedConfig, prefix: &str, key: &str) -> String {
     let prefixed = format!("{prefix}{key}");
     if config.is_set(&prefixed) { prefixed } else { key.to_owned() }
 }
 
-fn check_store(config: &mut CheckedConfig, prefix: &str, key: &str) -> Option<()> {
-    let key = for_listener(config, prefix, key);
-    let path = config.text(&key)?;
+/// Rejects a key store or trust store that is known to be missing. It skips a relative path, and a listener with a
+/// custom SSL engine factory.
+fn check_store_exists(config: &mut CheckedConfig, prefix: &str, key: &str) -> Option<()> {
+    let key = effective_key(config, prefix, key);
+    let path = config.value(&key)?;
     let path = Path::new(&path);
-    let has_own_factory = config.is_set(&for_listener(config, prefix, "ssl.engine.factory.class"));
-    if path.is_absolute() && !has_own_factory && config.files.on_host(path).try_exists().is_ok_and(|exists| !exists) {
+    let has_own_factory = config.is_set(&effective_key(config, prefix, "ssl.engine.factory.class"));
+    if path.is_absolute()
+        && !has_own_factory
+        && config.files.to_host_path(path).try_exists().is_ok_and(|exists| !exists)
+    {
         let text = format!("{} names a file that does not exist, and a TLS listener needs it.", config.describe(&key));
         config.reject(&key, text, "Restore the file, or correct the path.");
     }
     Some(())
 }
 
+/// Checks that the inter-broker SASL mechanism is enabled on `listener`.
 fn check_mechanism(config: &mut CheckedConfig, listener: &str) -> Option<()> {
     const MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
     let prefix = format!("listener.name.{}.", listener.to_lowercase());
-    let enabled = for_listener(config, &prefix, "sasl.enabled.mechanisms");
-    if !config.list(&enabled)?.contains(&config.text(MECHANISM)?) {
-        config.expect(MECHANISM, &format!("one of {}", config.describe(&enabled)));
+    let enabled = effective_key(config, &prefix, "sasl.enabled.mechanisms");
+    if !config.list(&enabled)?.contains(&config.value(MECHANISM)?) {
+        config.reject_expecting(MECHANISM, &format!("one of {}", config.describe(&enabled)));
     }
     Some(())
 }

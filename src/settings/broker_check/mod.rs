@@ -15,17 +15,17 @@ use std::panic::RefUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use self::value::{is_plain, likely_mistake};
+use self::value::{is_printable_ascii, mistake_advice};
 use super::SettingsError;
-use super::broker::trim;
-use crate::format::config_table::{Key, Release, Type};
+use super::broker::java_trim;
+use crate::format::config_table::{ReleaseSettings, SettingDefinition, SettingType};
 use crate::format::harmless::may_hold_secret;
 use crate::format::java;
-use crate::format::properties::Properties;
-use crate::settings::provider::{self, OnHost, PlaceholderError, Providers, replace};
+use crate::format::properties::{Properties, Property};
+use crate::settings::provider::{self, ConfigProviders, HostPathFn, PlaceholderError, replace_placeholders};
 use crate::terms::{KafkaVersion, Order};
 
-pub(crate) use value::visible;
+pub(crate) use value::reveal_hidden;
 
 /// How sure it is that an issue stops the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,17 +60,18 @@ pub struct ConfigIssue {
     pub origin: SettingLocation,
     /// The message that names the key and why Kafka rejects it.
     pub text: String,
+    /// What the operator should do about it.
     pub next: String,
 }
 
-type Translation = dyn Fn(&Path) -> PathBuf + Send + Sync + RefUnwindSafe;
+type ToHostPath = dyn Fn(&Path) -> PathBuf + Send + Sync + RefUnwindSafe;
 
 /// Finds the files that a configuration names. By default, the broker has the paths of this host.
 #[derive(Clone, Default)]
-struct BrokerFiles(Option<Arc<Translation>>);
+struct BrokerFiles(Option<Arc<ToHostPath>>);
 
 impl BrokerFiles {
-    fn on_host(&self, path: &Path) -> PathBuf {
+    fn to_host_path(&self, path: &Path) -> PathBuf {
         self.0.as_ref().map_or_else(|| path.to_owned(), |translate| translate(path))
     }
 }
@@ -99,50 +100,49 @@ impl std::fmt::Debug for ConfigCheck {
 impl ConfigCheck {
     /// Takes the bytes of a `server.properties` and the `--override` values of the broker's command line.
     pub fn new(bytes: &[u8], overrides: Vec<(String, String)>) -> Self {
-        let (file, malformed_line) = super::input::parse_leniently(bytes);
+        let (file, malformed_line) = super::input::parse_properties_leniently(bytes);
         Self { file, malformed_line, overrides, ..Self::default() }
     }
 
-    /// Reads the file at `path`. Plug-ins are looked for in `jar_dirs`, and in the `libs` folder of the installation that
-    /// holds the file.
+    /// Reads the file at `path`. Plug-ins are looked for in `jar_dirs`, and in `libs` of the file's installation.
     pub(crate) fn read(
         path: &Path,
         overrides: Vec<(String, String)>,
         mut jar_dirs: Vec<PathBuf>,
     ) -> Result<Self, SettingsError> {
-        let bytes = super::input::read_existing(path)?;
+        let bytes = super::input::read_required_file(path)?;
+        // The file is in `HOME/config` or in `HOME/config/kraft`.
         let homes = path.ancestors().skip(2).take(2);
         jar_dirs.extend(homes.map(|home| home.join("libs")));
         jar_dirs.dedup();
         Ok(Self { jar_dirs, ..Self::new(&bytes, overrides) })
     }
 
-    /// Looks for the files that the settings name where `on_host` finds them.
-    pub(crate) fn with_paths(self, on_host: Arc<Translation>) -> Self {
+    /// Sets how the paths in the settings translate to this host's, for a broker in a container.
+    pub(crate) fn with_host_paths(self, on_host: Arc<ToHostPath>) -> Self {
         Self { files: BrokerFiles(Some(on_host)), ..self }
     }
 
-    pub(crate) fn partial(self, is_partial: bool) -> Self {
+    pub(crate) fn with_partial_settings(self, is_partial: bool) -> Self {
         Self { is_partial, ..self }
     }
 
     /// Takes settings whose lines are unknown.
-    pub(crate) fn of_settings(settings: impl IntoIterator<Item = (String, String)>) -> Self {
-        let property = |(key, value)| crate::format::properties::Property { key, value, line: 0 };
-        let entries = settings.into_iter().map(property).collect();
+    pub(crate) fn from_settings(settings: impl IntoIterator<Item = (String, String)>) -> Self {
+        let entries = settings.into_iter().map(|(key, value)| Property { key, value, line: 0 }).collect();
         Self { file: Properties { entries }, ..Self::default() }
     }
 
     /// Returns the issues that Kafka `version` has with the configuration.
     ///
-    /// For a release without a table the nearest table stands in, and only a value of the wrong type counts as rejected.
+    /// For a release without a table the nearest one stands in, and only a value of the wrong type counts as rejected.
     pub fn issues(&self, version: KafkaVersion) -> Vec<ConfigIssue> {
         if let Some(line) = self.malformed_line {
             return vec![malformed_escape(line)];
         }
-        let release = Release::nearest(version);
+        let release = ReleaseSettings::nearest(version);
         let mut config = CheckedConfig::parse(release, &self.file, &self.overrides, self.files.clone());
-        let mistyped = config.mistyped.clone();
+        let wrong_type_keys = config.wrong_type_keys.clone();
         if !self.is_partial {
             roles::check(&mut config, version);
             listeners::check(&mut config);
@@ -150,10 +150,11 @@ impl ConfigCheck {
             plugins::check(&mut config, &self.jar_dirs);
         }
         let mut issues = config.into_issues();
-        if (version.major, version.minor) != (release.version.major, release.version.minor) {
+        let has_own_table = version.major == release.version.major && version.minor == release.version.minor;
+        if !has_own_table {
             let unsure = issues
                 .iter_mut()
-                .filter(|issue| issue.kind == ConfigIssueKind::Rejected && !mistyped.contains(&issue.key));
+                .filter(|issue| issue.kind == ConfigIssueKind::Rejected && !wrong_type_keys.contains(&issue.key));
             for issue in unsure {
                 issue.kind = ConfigIssueKind::Suspicious;
                 issue.text =
@@ -167,21 +168,21 @@ impl ConfigCheck {
     ///
     /// A setting counts as rejected only if all of these releases reject it.
     pub(crate) fn issues_between(&self, oldest: KafkaVersion, newest: KafkaVersion) -> Vec<ConfigIssue> {
-        let releases = Release::between(oldest, newest).rev();
-        let results: Vec<_> = releases.map(|release| (release, self.issues(release.version))).collect();
+        let releases = ReleaseSettings::between(oldest, newest).rev();
+        let by_release: Vec<_> = releases.map(|release| (release, self.issues(release.version))).collect();
         let mut merged: Vec<ConfigIssue> = Vec::new();
-        for issue in results.iter().flat_map(|(_, issues)| issues) {
-            if merged.iter().any(|known| known.key == issue.key) {
+        for issue in by_release.iter().flat_map(|(_, issues)| issues) {
+            if merged.iter().any(|earlier| earlier.key == issue.key) {
                 continue;
             }
-            let rejects = |of: &ConfigIssue| of.key == issue.key && of.kind == ConfigIssueKind::Rejected;
-            let rejecting = results.iter().rev();
-            let rejecting: Vec<String> = rejecting
+            let rejects = |other: &ConfigIssue| other.key == issue.key && other.kind == ConfigIssueKind::Rejected;
+            let oldest_first = by_release.iter().rev();
+            let rejecting: Vec<String> = oldest_first
                 .filter(|(_, issues)| issues.iter().any(rejects))
                 .map(|(release, _)| release.to_string())
                 .collect();
             let mut issue = issue.clone();
-            if issue.kind == ConfigIssueKind::Rejected && rejecting.len() < results.len() {
+            if issue.kind == ConfigIssueKind::Rejected && rejecting.len() < by_release.len() {
                 issue.kind = ConfigIssueKind::Suspicious;
                 issue.text = format!(
                     "{} This applies to Kafka {}. The broker's release was not detected.",
@@ -217,17 +218,21 @@ struct Setting {
 
 /// A configuration that is being checked for one release.
 struct CheckedConfig {
-    release: &'static Release,
+    release: &'static ReleaseSettings,
     files: BrokerFiles,
     settings: BTreeMap<String, Setting>,
-    /// The keys whose values cannot be parsed as their type.
-    mistyped: BTreeSet<String>,
+    wrong_type_keys: BTreeSet<String>,
     issues: Vec<ConfigIssue>,
 }
 
 impl CheckedConfig {
     /// Takes the last value of each key, and checks each value that the release knows.
-    fn parse(release: &'static Release, file: &Properties, overrides: &[(String, String)], files: BrokerFiles) -> Self {
+    fn parse(
+        release: &'static ReleaseSettings,
+        file: &Properties,
+        overrides: &[(String, String)],
+        files: BrokerFiles,
+    ) -> Self {
         let in_file = file.entries.iter().map(|entry| {
             let origin = match entry.line {
                 0 => SettingLocation::Nowhere,
@@ -239,9 +244,9 @@ impl CheckedConfig {
             overrides.iter().map(|(key, value)| (key.as_str(), (value.as_str(), SettingLocation::Override)));
         let written: BTreeMap<_, _> = in_file.chain(overrides).collect();
         let mut config =
-            Self { release, files, settings: BTreeMap::new(), mistyped: BTreeSet::new(), issues: Vec::new() };
+            Self { release, files, settings: BTreeMap::new(), wrong_type_keys: BTreeSet::new(), issues: Vec::new() };
         for (key, (text, origin)) in &written {
-            let resolved = resolve(text, &|key| Some(written.get(key)?.0), &|path| config.files.on_host(path));
+            let resolved = resolve(text, &|key| Some(written.get(key)?.0), &|path| config.files.to_host_path(path));
             config.add(key, text, *origin, resolved);
         }
         for (name, key) in release.keys() {
@@ -250,20 +255,19 @@ impl CheckedConfig {
         config
     }
 
+    /// Records a setting, and reports it if its placeholders could not be `resolved` or its key has a hidden character.
     fn add(&mut self, key: &str, written: &str, origin: SettingLocation, resolved: Result<String, UnresolvedValue>) {
         // A unit's command line may name variables that systemd replaces.
         let has_variable = origin == SettingLocation::Override && written.contains(['$', '%']);
-        let value = if has_variable { None } else { resolved.as_deref().ok().map(|text| trim(text).to_owned()) };
+        let value = if has_variable { None } else { resolved.as_deref().ok().map(|text| java_trim(text).to_owned()) };
         let is_unknown = value.is_none();
-        let setting = Setting { written: trim(written).to_owned(), value, origin };
-        self.settings.insert(key.to_owned(), setting);
+        self.settings.insert(key.to_owned(), Setting { written: java_trim(written).to_owned(), value, origin });
         let kind = self.release.keys().get(key).map(|key| key.kind);
         if let Err(UnresolvedValue::MissingFile(path)) = resolved {
-            let name = visible(key);
-            let path = visible(&path);
-            let text = format!("{name} takes its value from {path}, which does not exist.");
+            let text =
+                format!("{} takes its value from {}, which does not exist.", reveal_hidden(key), reveal_hidden(&path));
             self.reject(key, text, "Restore that file, or correct the path.");
-        } else if is_unknown && kind.is_some_and(|kind| kind != Type::Password) {
+        } else if is_unknown && kind.is_some_and(|kind| kind != SettingType::Password) {
             let text = format!("{key} was not checked: the broker fills in its value at startup.");
             let next = "Make sure that the variable or the config provider has a valid value.";
             self.report(ConfigIssueKind::Unverified, key, text, next);
@@ -274,11 +278,11 @@ impl CheckedConfig {
 
     /// Reports a key that looks like a known one, but that Kafka ignores because of a hidden character.
     fn check_spelling(&mut self, key: &str) {
-        let plain: String = key.chars().filter(|character| is_plain(*character)).collect();
+        let plain: String = key.chars().filter(|character| is_printable_ascii(*character)).collect();
         if self.release.keys().contains_key(plain.as_str()) {
             let text = format!(
                 "Kafka ignores this setting of {plain}: the key has a character that an editor may not show (\"{}\").",
-                visible(key)
+                reveal_hidden(key)
             );
             let next = "Type the line again, and save the file without a byte order mark.";
             self.report(ConfigIssueKind::Suspicious, key, text, next);
@@ -286,13 +290,13 @@ impl CheckedConfig {
     }
 
     /// Checks the setting `name`, if it has a value, as a value of `key`.
-    fn check_value(&mut self, name: &str, key: &Key) {
+    fn check_value(&mut self, name: &str, key: &SettingDefinition) {
         let value = self.settings.get(name).and_then(|setting| setting.value.as_deref());
         if let Some(Err(mismatch)) = value.map(|value| value::check(key, value)) {
-            if mismatch.is_mistyped {
-                self.mistyped.insert(name.to_owned());
+            if mismatch.has_wrong_type {
+                self.wrong_type_keys.insert(name.to_owned());
             }
-            self.expect(name, &mismatch.expected);
+            self.reject_expecting(name, &mismatch.expected);
         }
     }
 
@@ -305,9 +309,9 @@ impl CheckedConfig {
         self.settings.keys().filter(|key| key.starts_with(prefix)).cloned().collect()
     }
 
-    /// Returns the value or the default of `key`, which is empty if there is neither. Returns `None` if the value is unknown or
-    /// was rejected.
-    fn text(&self, key: &str) -> Option<String> {
+    /// Returns the value or the default of `key`, which is empty if there is neither. Returns `None` if the value is
+    /// unknown or was rejected.
+    fn value(&self, key: &str) -> Option<String> {
         if let Some(setting) = self.settings.get(key) {
             return setting.value.clone();
         }
@@ -318,25 +322,25 @@ impl CheckedConfig {
     /// Returns the value or the default of a key that the release knows, as a number.
     fn number(&self, key: &str) -> Option<i64> {
         self.release.keys().get(key)?;
-        java::parse_i64(&self.text(key)?)
+        java::parse_i64(&self.value(key)?)
     }
 
     /// Returns whether a key that the release knows is `true`.
     fn is_enabled(&self, key: &str) -> bool {
-        let value = self.text(key).and_then(|text| value::parse_boolean(&text));
+        let value = self.value(key).and_then(|text| value::parse_boolean(&text));
         self.release.keys().contains_key(key) && value == Some(true)
     }
 
     /// Returns the entries of a list that are not empty.
     fn list(&self, key: &str) -> Option<Vec<String>> {
-        let text = self.text(key)?;
+        let text = self.value(key)?;
         let mut entries: Vec<String> = Vec::new();
         // From 4.2 on Kafka drops repeated entries of the lists that it validates.
         let definition = self.release.keys().get(key);
-        let drops_repeats =
-            self.release.is_at_least(4, 2) && definition.is_some_and(|key| key.rule("no-empty-entry").is_some());
+        let drops_repeats = self.release.is_at_least(4, 2)
+            && definition.is_some_and(|key| key.rule_argument("no-empty-entry").is_some());
         for entry in value::split_list(&text) {
-            let is_dropped = drops_repeats && entries.iter().any(|of| of == entry);
+            let is_dropped = drops_repeats && entries.iter().any(|earlier| earlier == entry);
             if !entry.is_empty() && !is_dropped {
                 entries.push(entry.to_owned());
             }
@@ -346,11 +350,11 @@ impl CheckedConfig {
 
     /// Returns the key with its value, for a message: `KEY="VALUE"`, `KEY (default VALUE)`, or the key alone.
     fn describe(&self, key: &str) -> String {
-        let name = visible(key);
+        let name = reveal_hidden(key);
         match self.settings.get(key) {
             Some(setting) if may_hold_secret(&setting.written) => name,
-            Some(setting) => format!("{name}=\"{}\"", visible(&setting.written)),
-            None => match self.text(key).filter(|default| !default.is_empty()) {
+            Some(setting) => format!("{name}=\"{}\"", reveal_hidden(&setting.written)),
+            None => match self.value(key).filter(|default| !default.is_empty()) {
                 Some(default) => format!("{name} (default {default})"),
                 None => name,
             },
@@ -358,26 +362,24 @@ impl CheckedConfig {
     }
 
     /// Rejects the value of `key` because it is not `expected`.
-    fn expect(&mut self, key: &str, expected: &str) {
+    fn reject_expecting(&mut self, key: &str, expected: &str) {
         let text = format!("{} is invalid: Kafka expects {expected}.", self.describe(key));
         let written = self.settings.get(key).map(|setting| setting.written.as_str());
-        let next = written.and_then(likely_mistake);
+        let next = written.and_then(mistake_advice);
         self.reject(key, text, next.unwrap_or("Correct the value."));
     }
 
-    fn require(&mut self, key: &str, why: &str) {
-        let text = format!("{key} is not set. {why}");
-        self.reject(key, text, &format!("Add {key} to the configuration."));
+    fn reject_missing(&mut self, key: &str, why: &str) {
+        self.reject(key, format!("{key} is not set. {why}"), &format!("Add {key} to the configuration."));
     }
 
     /// Reports that Kafka does not start because of `key`. Later checks skip the key.
     fn reject(&mut self, key: &str, text: String, next: &str) {
         self.report(ConfigIssueKind::Rejected, key, text, next);
-        self.forget(key);
+        self.skip_in_later_checks(key);
     }
 
-    /// Makes the value of `key` unknown, so that later checks skip it.
-    fn forget(&mut self, key: &str) {
+    fn skip_in_later_checks(&mut self, key: &str) {
         let missing = || Setting { written: String::new(), value: None, origin: SettingLocation::Nowhere };
         self.settings.entry(key.to_owned()).or_insert_with(missing).value = None;
     }
@@ -415,18 +417,18 @@ enum UnresolvedValue {
 fn resolve<'a>(
     value: &str,
     setting: &dyn Fn(&str) -> Option<&'a str>,
-    on_host: OnHost<'_>,
+    on_host: HostPathFn<'_>,
 ) -> Result<String, UnresolvedValue> {
-    let providers = Providers {
-        setting: &|key| setting(key).map(str::to_owned),
-        variable: &|_| None,
+    let providers = ConfigProviders {
+        get_setting: &|key| setting(key).map(str::to_owned),
+        get_variable: &|_| None,
         cwd: None,
-        read: &|path| provider::read(&on_host(path)),
+        read_file: &|path| provider::read_regular_file(&on_host(path)),
     };
-    replace(value, |name, address| match providers.look_up(name, address) {
+    replace_placeholders(value, |name, address| match providers.look_up(name, address) {
         Ok(found) => Ok(Some(found)),
         Err(PlaceholderError::Undeclared | PlaceholderError::MissingKey { .. }) => Ok(None),
         Err(PlaceholderError::MissingFile(path)) => Err(UnresolvedValue::MissingFile(path)),
-        Err(PlaceholderError::Plugin(_) | PlaceholderError::OutOfReach(_)) => Err(UnresolvedValue::Unknown),
+        Err(PlaceholderError::Plugin(_) | PlaceholderError::Unavailable(_)) => Err(UnresolvedValue::Unknown),
     })
 }

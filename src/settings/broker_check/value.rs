@@ -7,29 +7,30 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use crate::format::config_table::{Key, Type};
+use crate::format::config_table::{SettingDefinition, SettingType};
 use crate::format::java;
 
-/// The longest key or value that a message shows in full, in characters.
-const MAX_SHOWN: usize = 120;
+/// The longest key or value that a message shows in full.
+const MAX_SHOWN_CHARS: usize = 120;
 
 #[derive(Debug)]
 pub(super) struct Mismatch {
     /// What the value must be, such as "true or false".
     pub(super) expected: String,
     /// Whether the value cannot be parsed at all. Otherwise it breaks a rule.
-    pub(super) is_mistyped: bool,
+    pub(super) has_wrong_type: bool,
 }
 
 /// Checks `value`, which is trimmed.
-pub(super) fn check(key: &Key, value: &str) -> Result<(), Mismatch> {
-    if let Some(expected) = wrong_type(key.kind, value) {
-        return Err(Mismatch { expected, is_mistyped: true });
+pub(super) fn check(key: &SettingDefinition, value: &str) -> Result<(), Mismatch> {
+    if let Some(expected) = expected_by_type(key.kind, value) {
+        return Err(Mismatch { expected, has_wrong_type: true });
     }
-    broken_rule(key, value).map_or(Ok(()), |expected| Err(Mismatch { expected, is_mistyped: false }))
+    expected_by_rules(key, value).map_or(Ok(()), |expected| Err(Mismatch { expected, has_wrong_type: false }))
 }
 
-fn wrong_type(kind: Type, value: &str) -> Option<String> {
+/// Returns what Kafka expects if `value` cannot be parsed as `kind`.
+fn expected_by_type(kind: SettingType, value: &str) -> Option<String> {
     let integer = |min: i64, max: i64| {
         let fits = java::parse_i64(value).map(|number| (min..=max).contains(&number));
         let digits = value.trim_start_matches(['+', '-']);
@@ -42,46 +43,54 @@ fn wrong_type(kind: Type, value: &str) -> Option<String> {
         }
     };
     match kind {
-        Type::Boolean => parse_boolean(value).is_none().then(|| "true or false".to_owned()),
-        Type::Short => integer(i16::MIN.into(), i16::MAX.into()),
-        Type::Int => integer(i32::MIN.into(), i32::MAX.into()),
-        Type::Long => integer(i64::MIN, i64::MAX),
-        Type::Double => parse_double(value).is_none().then(|| "a number".to_owned()),
-        Type::Class => (!is_class_name(value)).then(|| "the name of a Java class".to_owned()),
-        Type::String | Type::Password | Type::List => None,
+        SettingType::Boolean => parse_boolean(value).is_none().then(|| "true or false".to_owned()),
+        SettingType::Short => integer(i16::MIN.into(), i16::MAX.into()),
+        SettingType::Int => integer(i32::MIN.into(), i32::MAX.into()),
+        SettingType::Long => integer(i64::MIN, i64::MAX),
+        SettingType::Double => parse_double(value).is_none().then(|| "a number".to_owned()),
+        SettingType::Class => (!is_class_name(value)).then(|| "the name of a Java class".to_owned()),
+        SettingType::String | SettingType::Password | SettingType::List => None,
     }
 }
 
 /// Returns what Kafka expects if `value` breaks a rule that `format::config_table` lists for its key, such as `range`.
-fn broken_rule(key: &Key, value: &str) -> Option<String> {
-    let entries = if key.kind == Type::List { split_list(value) } else { vec![value] };
-    let each = |is_valid: &dyn Fn(&str) -> bool, expected: String| {
-        let list = if key.kind == Type::List { "a comma-separated list in which each entry is " } else { "" };
-        (!entries.iter().all(|entry| is_valid(entry))).then(|| format!("{list}{expected}"))
+fn expected_by_rules(key: &SettingDefinition, value: &str) -> Option<String> {
+    if let Some(expected) = key.rule_argument("range").and_then(|ranges| expected_by_range(ranges, value)) {
+        return Some(expected);
+    }
+    if key.rule_argument("not-empty").is_some() && value.is_empty() {
+        return Some("a value that is not empty".to_owned());
+    }
+    let entries = if key.kind == SettingType::List { split_list(value) } else { vec![value] };
+    let all_entries = |is_valid: &dyn Fn(&str) -> bool| entries.iter().all(|entry| is_valid(entry));
+    let one_of = |choices: &str| format!("one of {}", choices.replace(',', ", "));
+    let expected = if let Some(choices) = key.rule_argument("in")
+        && !all_entries(&|entry| choices.split(',').any(|choice| choice == entry))
+    {
+        one_of(choices)
+    } else if let Some(choices) = key.rule_argument("in-any-case")
+        && !all_entries(&|entry| choices.split(',').any(|choice| choice.eq_ignore_ascii_case(entry)))
+    {
+        one_of(choices)
+    } else if key.rule_argument("no-empty-entry").is_some() && entries.contains(&"") {
+        "not empty".to_owned()
+    } else if key.rule_argument("voters").is_some() && !all_entries(&|entry| parse_voter(entry).is_some()) {
+        "ID@HOST:PORT".to_owned()
+    } else if key.rule_argument("addresses").is_some() && !all_entries(&|entry| parse_port(entry).is_some()) {
+        "HOST:PORT".to_owned()
+    } else if let Some(versions) = key.rule_argument("version")
+        && !all_entries(&|entry| versions.split(',').any(|version| version == short_version(entry)))
+    {
+        "a protocol version that this release knows".to_owned()
+    } else {
+        return None;
     };
-    let one_of = |valid: &str| format!("one of {}", valid.replace(',', ", "));
-    let rule = |name, broken: &dyn Fn(&str) -> Option<String>| broken(key.rule(name)?);
-    rule("range", &|ranges| outside(ranges, value))
-        .or_else(|| rule("not-empty", &|_| value.is_empty().then(|| "a value that is not empty".to_owned())))
-        .or_else(|| rule("in", &|valid| each(&|element| valid.split(',').any(|of| of == element), one_of(valid))))
-        .or_else(|| {
-            rule("in-any-case", &|valid| {
-                each(&|element| valid.split(',').any(|of| of.eq_ignore_ascii_case(element)), one_of(valid))
-            })
-        })
-        .or_else(|| rule("no-empty-entry", &|_| each(&|element| !element.is_empty(), "not empty".to_owned())))
-        .or_else(|| rule("voters", &|_| each(&|element| parse_voter(element).is_some(), "ID@HOST:PORT".to_owned())))
-        .or_else(|| rule("addresses", &|_| each(&|element| parse_port(element).is_some(), "HOST:PORT".to_owned())))
-        .or_else(|| {
-            rule("version", &|valid| {
-                let is_valid = |version: &str| valid.split(',').any(|of| of == short_version(version));
-                each(&is_valid, "a protocol version that this release knows".to_owned())
-            })
-        })
+    let list = if key.kind == SettingType::List { "a comma-separated list in which each entry is " } else { "" };
+    Some(format!("{list}{expected}"))
 }
 
 /// Returns what is expected if `value` is in none of `ranges`, such as `-1..-1,1..9`. Kafka compares doubles.
-fn outside(ranges: &str, value: &str) -> Option<String> {
+fn expected_by_range(ranges: &str, value: &str) -> Option<String> {
     let number = parse_double(value)?;
     let bounds = || ranges.split(',').filter_map(|range| range.split_once(".."));
     let is_outside = |(min, max): (&str, &str)| {
@@ -101,16 +110,14 @@ fn outside(ranges: &str, value: &str) -> Option<String> {
 fn short_version(version: &str) -> &str {
     let parts = if version.starts_with("0.") { 3 } else { 2 };
     let end = version.match_indices('.').nth(parts - 1);
-    let short = end.and_then(|(at, _)| version.get(..at));
-    short.unwrap_or(version)
+    end.and_then(|(at, _)| version.get(..at)).unwrap_or(version)
 }
 
 pub(super) fn parse_boolean(value: &str) -> Option<bool> {
     value.to_ascii_lowercase().parse().ok()
 }
 
-/// Parses a number as `Double.parseDouble` does. The value of a hexadecimal number is not computed: it is NaN, which is in
-/// every range.
+/// Parses a number as `Double.parseDouble` does. A hexadecimal number becomes NaN, which is in every range.
 fn parse_double(value: &str) -> Option<f64> {
     static HEXADECIMAL: LazyLock<Option<Regex>> = LazyLock::new(|| {
         Regex::new(r"^0[xX]([[:xdigit:]]+\.?[[:xdigit:]]*|\.[[:xdigit:]]+)[pP][+-]?[0-9]+[fFdD]?$").ok()
@@ -124,7 +131,7 @@ fn parse_double(value: &str) -> Option<f64> {
     }
     let decimal = value.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(value);
     let is_decimal = |character: char| character.is_ascii_digit() || "+-.eE".contains(character);
-    decimal.chars().all(is_decimal).then(|| decimal.parse().ok())?
+    if decimal.chars().all(is_decimal) { decimal.parse().ok() } else { None }
 }
 
 /// Splits a list at its commas. Empty entries stay.
@@ -174,13 +181,13 @@ pub(super) fn parse_voter(voter: &str) -> Option<(i32, u16)> {
 /// Returns `text` with each character outside printable ASCII written as `<U+00A0>`.
 ///
 /// Java reads the file as Latin-1. Bytes that are valid UTF-8 are shown as the character that the editor wrote.
-pub(crate) fn visible(text: &str) -> String {
+pub(crate) fn reveal_hidden(text: &str) -> String {
     let bytes: Option<Vec<u8>> = text.chars().map(|character| u8::try_from(character).ok()).collect();
     let decoded = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
     let mut shown = String::new();
     let mut characters = decoded.as_deref().unwrap_or(text).chars();
-    for character in characters.by_ref().take(MAX_SHOWN) {
-        if is_plain(character) {
+    for character in characters.by_ref().take(MAX_SHOWN_CHARS) {
+        if is_printable_ascii(character) {
             shown.push(character);
         } else {
             let _ = write!(shown, "<U+{:04X}>", u32::from(character));
@@ -192,17 +199,17 @@ pub(crate) fn visible(text: &str) -> String {
     shown
 }
 
-pub(super) fn is_plain(character: char) -> bool {
+pub(super) fn is_printable_ascii(character: char) -> bool {
     character == ' ' || character.is_ascii_graphic()
 }
 
 /// Returns the likely reason why a value is rejected, as advice.
-pub(super) fn likely_mistake(value: &str) -> Option<&'static str> {
-    let number_then = |is_suffix: fn(&str) -> bool| {
+pub(super) fn mistake_advice(value: &str) -> Option<&'static str> {
+    let is_number_with_suffix = |is_suffix: fn(&str) -> bool| {
         let suffix = value.trim_start_matches(|character: char| character.is_ascii_digit());
         suffix.len() < value.len() && !suffix.is_empty() && is_suffix(suffix.trim_start())
     };
-    if !value.chars().all(is_plain) {
+    if !value.chars().all(is_printable_ascii) {
         Some("Type the line again: it has a character that an editor may not show.")
     } else if value.contains('#') {
         Some("Move the comment to a line of its own: Kafka reads it as a part of the value.")
@@ -215,9 +222,9 @@ pub(super) fn likely_mistake(value: &str) -> Option<&'static str> {
             "Kafka replaces ${NAME:...} only if NAME is in config.providers and the provider has the value. \
              Correct that, or write the value itself.",
         )
-    } else if number_then(|suffix| suffix.starts_with(['.', 'e', 'E']) && suffix.contains(['e', 'E'])) {
+    } else if is_number_with_suffix(|suffix| suffix.starts_with(['.', 'e', 'E']) && suffix.contains(['e', 'E'])) {
         Some("Write the number in full, without an exponent. In a Helm chart, put it in quotes.")
-    } else if number_then(|suffix| suffix.chars().all(|character| character.is_ascii_alphabetic())) {
+    } else if is_number_with_suffix(|suffix| suffix.chars().all(|character| character.is_ascii_alphabetic())) {
         Some("Write a plain number in the unit of the key: Kafka does not accept a unit after it.")
     } else {
         None
@@ -230,8 +237,8 @@ mod tests {
 
     #[test]
     fn hidden_characters_are_shown_as_the_editor_wrote_them() {
-        assert_eq!(visible("1\u{c2}\u{a0}"), "1<U+00A0>");
-        assert_eq!(visible("\u{ef}\u{bb}\u{bf}a"), "<U+FEFF>a");
-        assert_eq!(visible("1\u{a0}\x1b"), "1<U+00A0><U+001B>");
+        assert_eq!(reveal_hidden("1\u{c2}\u{a0}"), "1<U+00A0>");
+        assert_eq!(reveal_hidden("\u{ef}\u{bb}\u{bf}a"), "<U+FEFF>a");
+        assert_eq!(reveal_hidden("1\u{a0}\x1b"), "1<U+00A0><U+001B>");
     }
 }

@@ -58,6 +58,7 @@ impl CommandLine {
         PROGRAM.get_or_init(|| words);
     }
 
+    /// Sets the options before the subcommand.
     pub(crate) fn with(self, options: &GlobalOptions) -> Self {
         Self { options: options.clone(), ..self }
     }
@@ -72,7 +73,7 @@ impl CommandLine {
         self.apply().followed_by(CommandWord::option("--yes", hash.into()))
     }
 
-    /// Marks a change of topic settings as one that stays, if `is_lasting`.
+    /// Adds `--keep` if `is_lasting`, which makes a change of topic settings permanent.
     pub(crate) fn lasting(self, is_lasting: bool) -> Self {
         self.followed_by(is_lasting.then(|| CommandWord::flag("--keep")))
     }
@@ -198,6 +199,7 @@ impl CommandWord {
         Self { plain: format!("{}={}", key.plain, value.plain), quoted: format!("{}={}", key.quoted, value.quoted) }
     }
 
+    /// Returns a word that is printed without quotes: a flag, a subcommand or a placeholder.
     fn flag(name: &'static str) -> Self {
         Self { plain: name.to_owned(), quoted: name.to_owned() }
     }

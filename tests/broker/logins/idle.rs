@@ -62,14 +62,14 @@ fn outlast_a_session(version: &str) {
     let site = start(version, "session", &format!("connections.max.reauth.ms={}", SESSION.as_millis()));
     let address = Address::parse(&format!("localhost:{}", site.ports["login"])).unwrap();
     let properties = Properties::parse(login("PLAIN", PASSWORD).as_bytes()).unwrap();
-    let client = Client::of_properties(vec![address], &properties, STARTUP_TIMEOUT).unwrap();
+    let client = Client::from_properties(vec![address], &properties, STARTUP_TIMEOUT).unwrap();
     let partition = TopicPartition { topic: "none".to_owned(), partition: 0 };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.unwrap().block_on(async {
-        while client.brokers().is_empty() {
+        while client.broker_ids().is_empty() {
             client.metadata(None).await.unwrap();
         }
-        client.versions(1).await.unwrap();
+        client.api_versions(1).await.unwrap();
         let begin = Instant::now();
         while begin.elapsed() < SESSION + Duration::from_secs(1) {
             let answer = client.move_replica(1, &partition, Path::new("/none")).await;

@@ -25,8 +25,8 @@ fn dir(path: &str, free: Option<u64>) -> LogDirReport {
     LogDirReport {
         path: path.into(),
         error: free.is_none().then_some(KafkaError(56)),
-        total: free.map(|_| 1000 << 30),
-        usable: free.map(|free| free << 30),
+        total_bytes: free.map(|_| 1000 << 30),
+        usable_bytes: free.map(|free| free << 30),
         replicas: free.map(replica).into_iter().collect(),
     }
 }
@@ -36,7 +36,7 @@ fn sample(free_on_the_first: u64) -> Event {
     let first = [dir("/var/lib/k1", Some(free_on_the_first)), dir("/var/lib/k2", None)];
     let second = [dir("/var/lib/k1", Some(40)), dir("/var/lib/k2", Some(700))];
     let volumes = BrokerVolume::worst_first([(1, &first[..]), (2, &second[..])].into_iter());
-    Event::Cluster(Box::new(ClusterFacts { volumes, ..facts() }))
+    Event::ClusterSampled(Box::new(ClusterFacts { volumes, ..facts() }))
 }
 
 fn on_cluster() -> Session {
@@ -60,7 +60,7 @@ fn brokers_are_asked_again_on_request() {
     assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
     session.type_keys("r");
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [Effect::AskCluster]);
+    assert_eq!(session.take_acts(), [Effect::PollCluster]);
 }
 
 #[test]

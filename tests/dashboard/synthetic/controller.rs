@@ -24,7 +24,7 @@ fn controller(observers: &[Fetcher]) -> Session {
         fenced_brokers: Vec::new(),
         topics: 412,
         partitions: 9_870,
-        refusals: crate::check::health::Refusals::default(),
+        refusals: crate::check::health::WriteRefusals::default(),
     };
     let quorum = sample(3, &[LEADER, (2, 416, 42, 42), (3, 500, 0, 0)], observers);
     let mut session = running();
@@ -59,7 +59,7 @@ fn many_observers_hide_neither_a_voter_nor_the_one_that_is_behind() {
 #[test]
 fn a_stopped_controller_has_the_recovery_pane() {
     let mut session = controller(&[]);
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(Event::BrokerOpened(Box::new(broker())));
     let screen = session.screen(120, 32);
     assert!(screen.contains("2 Recovery") && screen.contains("3 Metadata") && !screen.contains("Quorum"), "{screen}");
     session.type_keys("2b");

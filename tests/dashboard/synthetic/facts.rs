@@ -375,12 +375,12 @@ pub(super) fn bytes() -> BytesView {
     let field = |name, value: &str, wrong: Option<&str>| DecodedField {
         name,
         value: value.to_owned(),
-        wrong: wrong.map(str::to_owned),
+        problem: wrong.map(str::to_owned),
     };
     BytesView {
         file: dirs()[0].join("payments-1/00000000000000001020.log"),
         position: Position(31_744),
-        from: Position(31_728),
+        start: Position(31_728),
         bytes,
         file_len: 64_000,
         fields: vec![
@@ -405,7 +405,7 @@ pub(super) fn kept() -> Vec<BackupFacts> {
         who: "alice (sudo)".to_owned(),
         partitions: partitions.iter().map(|name| (*name).to_owned()).collect(),
         bytes: 96 * KIB,
-        why_not: why_not.map(str::to_owned),
+        undo_refusal: why_not.map(str::to_owned),
     };
     vec![
         fact("7f3a91c2", 1, &["payments-1", "notifications-0"], None),

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use super::session::Session;
-use crate::check::report::{BrokerState, Stage};
+use crate::check::report::{BrokerState, ReportStage};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::{BrokerAdvice, PlanFacts};
-use crate::plan::loss::{Holders, LossAccount, LossOutlook};
+use crate::plan::loss::{LossAccount, LossOutlook, ReplicaHolders};
 use crate::plan::preflight::{CheckSources, Problem};
 use crate::plan::{BackupFit, BackupHeadroom, HandOver, PlanKind, RecoveryPlan, SpaceLimit, StopState};
-use crate::present::offline::repair_options::{PartitionRepairs, damaged};
+use crate::present::offline::repair_options::{PartitionRepairs, damaged_partitions};
 use crate::present::offline::request::Request;
-use crate::route::Planned;
+use crate::route::StepPurpose;
 use crate::route::next_step::{NextStep, StepKind};
 
 pub(super) use super::facts::*;
@@ -23,7 +23,7 @@ pub(super) fn planned(plan: RecoveryPlan) -> Event {
         plan: Arc::new(plan),
         hash: HASH.to_owned(),
         request: Request::recovery(HandOver::Verify),
-        unstored: None,
+        why_not_stored: None,
         at: NOW,
     }
 }
@@ -31,8 +31,8 @@ pub(super) fn planned(plan: RecoveryPlan) -> Event {
 /// A session whose broker is open and whose dirs are listed.
 pub(super) fn listed() -> Session {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(broker())));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(Event::BrokerOpened(Box::new(broker())));
+    session.event(Event::LogDirsListed(listing(StopState::Unclean)));
     session
 }
 
@@ -40,8 +40,8 @@ pub(super) fn listed() -> Session {
 pub(super) fn begin_check(session: &mut Session, problems: Vec<Problem>) {
     session.event(Event::CheckStarted);
     session.event(Event::CheckScanStarted(session.state.now));
-    let facts = CheckFacts { broker: BrokerState::Stopped, by_rules: problems, ..CheckFacts::default() };
-    session.event(Event::Report(Arc::new(judge(&facts, None)), None));
+    let facts = CheckFacts { broker: BrokerState::Stopped, rule_problems: problems, ..CheckFacts::default() };
+    session.event(Event::CheckReported(Arc::new(judge(&facts, None)), None));
 }
 
 /// Ends the check with this scan, in the order of the event loop.
@@ -54,54 +54,54 @@ pub(super) fn end_check(session: &mut Session, scan: RecoveryPlan) {
 pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, repairs: Vec<PartitionRepairs>) {
     let scan = Arc::new(scan);
     let mut facts = CheckFacts {
-        stage: Stage::Scanned,
+        stage: ReportStage::Scanned,
         broker: BrokerState::Stopped,
-        by_rules: session.state.world.logs.report().unwrap().problems.clone(),
+        rule_problems: session.state.world.logs.report().unwrap().problems.clone(),
         sources: CheckSources::read(START_SOURCES),
         scan: Some(Arc::clone(&scan)),
-        loss: LossAccount::of_plan(&scan, LossOutlook::StartNow, &|_| Holders::default()),
+        loss: LossAccount::of_plan(&scan, LossOutlook::StartNow, &|_| ReplicaHolders::default()),
         ..CheckFacts::default()
     };
-    session.event(Event::Report(Arc::new(judge(&facts, None)), None));
+    session.event(Event::CheckReported(Arc::new(judge(&facts, None)), None));
     session.event(Event::CheckScanned(Arc::clone(&scan)));
 
-    let remedy = facts.by_rules.iter().find(|problem| !problem.finding.next.is_empty());
-    let is_recovery = remedy.is_none() && !damaged(&scan).is_empty();
+    let remedy = facts.rule_problems.iter().find(|problem| !problem.finding.next.is_empty());
+    let is_recovery = remedy.is_none() && !damaged_partitions(&scan).is_empty();
     let step = NextStep::from(match remedy {
-        Some(remedy) => NextStep::fix(remedy).kind,
+        Some(remedy) => NextStep::fix_problem(remedy).kind,
         None if is_recovery => NextStep::plan("recover the broker".to_owned(), vec!["recover".to_owned()]).kind,
         None => StepKind::Start(None),
     });
-    facts.stage = Stage::Complete;
+    facts.stage = ReportStage::Complete;
     let report = judge(&facts, None);
     let advice = BrokerAdvice {
         step,
         outline: None,
-        planned: Planned::Nothing,
+        first_step_purpose: StepPurpose::NothingPlanned,
         can_open: is_recovery,
         repairs,
         is_recovery,
         at: session.state.now,
     };
-    session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
+    session.event(Event::CheckReported(Arc::new(report), Some(Arc::new(advice))));
 }
 
 /// Ends a check of a running broker's files that finds nothing.
 pub(super) fn end_running_check(session: &mut Session) {
-    let facts = CheckFacts { stage: Stage::Complete, broker: BrokerState::Running, ..CheckFacts::default() };
+    let facts = CheckFacts { stage: ReportStage::Complete, broker: BrokerState::Running, ..CheckFacts::default() };
     let step = NextStep::NOTHING;
     let at = session.state.now;
     let report = judge(&facts, None);
     let advice = BrokerAdvice {
         step,
         outline: None,
-        planned: Planned::Nothing,
+        first_step_purpose: StepPurpose::NothingPlanned,
         can_open: false,
         repairs: Vec::new(),
         is_recovery: false,
         at,
     };
-    session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
+    session.event(Event::CheckReported(Arc::new(report), Some(Arc::new(advice))));
 }
 
 /// Runs a check whose preflight rules find nothing.
@@ -115,8 +115,9 @@ pub(super) fn with_plan(plan: RecoveryPlan) -> Session {
     let mut session = listed();
     let is_recovery = plan.act == PlanKind::Recover && plan.undoes.is_none();
     check(&mut session, if is_recovery { plan.clone() } else { plan_of_nothing() });
-    let room = BackupHeadroom { limit: SpaceLimit::Volume, bytes: 1 << 40, is_measured: true };
-    let facts = PlanFacts { backup: vec![BackupFit { needed: 1 << 20, room }], ..PlanFacts::of_plan(HASH, &plan) };
+    let headroom = BackupHeadroom { limit: SpaceLimit::Volume, bytes: 1 << 40, is_measured: true };
+    let facts =
+        PlanFacts { backup_fits: vec![BackupFit { needed: 1 << 20, headroom }], ..PlanFacts::of_plan(HASH, &plan) };
     session.event(Event::PlanFacts(Arc::new(facts)));
     session.event(planned(plan));
     session.take();

@@ -17,7 +17,7 @@ use super::screen_state::{is_confirming, requests};
 use super::session::{Session, look, setup};
 
 fn apply() -> Effect {
-    Effect::Apply { plan: HASH.to_owned() }
+    Effect::Apply { plan_hash: HASH.to_owned() }
 }
 
 fn armed_with(plan: RecoveryPlan) -> Session {
@@ -35,7 +35,7 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     assert_eq!(requests(&mut session), [Effect::Plan(Request::recovery(HandOver::Verify))]);
     session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.event(planned(plan_of_cuts()));
-    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
+    assert!(matches!(session.state.view.top_overlay(), Some(Overlay::Plan(_))));
     session.type_keys("a");
     assert!(!is_confirming(&session), "a read-only session does not ask");
     session.assert_readable("This session is read-only. Press w to enable changes.");
@@ -47,11 +47,14 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     session.take();
     session.type_keys("5\n");
     assert_eq!(requests(&mut session), [apply()]);
-    assert!(!session.state.session.is_armed(), "write mode ends with the apply");
-    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: HASH.to_owned() }, at: NOW });
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
-    assert!(requests(&mut session).contains(&Effect::List));
-    assert!(session.state.world.plan.as_ref().unwrap().applied);
+    assert!(!session.state.session.is_write_enabled(), "write mode ends with the apply");
+    session.event(Event::WorkStarted {
+        kind: WorkKind::Apply { job: "J".to_owned(), plan_hash: HASH.to_owned() },
+        at: NOW,
+    });
+    session.event(Event::WorkReported(JobEvent::Ended { outcome: JobOutcome::Done }));
+    assert!(requests(&mut session).contains(&Effect::ListLogDirs));
+    assert!(session.state.world.plan.as_ref().unwrap().is_applied);
 }
 
 #[test]
@@ -112,7 +115,7 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
         plan: plan_like_kafka().into(),
         hash: "ff".repeat(32),
         request: Request::recovery(HandOver::Verify),
-        unstored: None,
+        why_not_stored: None,
         at: NOW,
     });
     session.type_keys("y");
@@ -123,15 +126,15 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
 #[test]
 fn a_read_only_session_never_asks() {
     let mut setup = setup();
-    setup.forbidden = Some("--read-only".to_owned());
-    setup.armed = true;
+    setup.read_only_reason = Some("--read-only".to_owned());
+    setup.starts_in_write_mode = true;
     let mut session = Session::with(setup, look(crate::dashboard::screen::root::Charset::Unicode, true));
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(Event::BrokerOpened(Box::new(broker())));
     session.event(planned(plan_of_indexes()));
     session.type_keys(":write\n");
-    assert!(!session.state.session.is_armed());
+    assert!(!session.state.session.is_write_enabled());
     session.type_keys(":plan\naw");
-    assert!(!is_confirming(&session) && !session.state.session.is_armed());
+    assert!(!is_confirming(&session) && !session.state.session.is_write_enabled());
     session.assert_readable("Changes cannot be enabled: --read-only.");
 }
 
@@ -140,8 +143,8 @@ fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
     let mut session = Session::new();
     let mut broker = broker();
     broker.broker_state = BrokerRunState::Running { pid: Some(812) };
-    session.event(Event::Opened(Box::new(broker)));
-    session.event(Event::Listed(listing(crate::plan::StopState::Unclean)));
+    session.event(Event::BrokerOpened(Box::new(broker)));
+    session.event(Event::LogDirsListed(listing(crate::plan::StopState::Unclean)));
     session.take();
     session.type_keys(":recover\n");
     assert_eq!(requests(&mut session), []);
@@ -186,8 +189,8 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
     };
     let mut session = with_plan(plan());
     session.type_keys("xu");
-    assert!(requests(&mut session).contains(&Effect::ListKept));
-    session.event(Event::Kept(kept()));
+    assert!(requests(&mut session).contains(&Effect::ListAppliedPlans));
+    session.event(Event::AppliedPlansListed(kept()));
     session.press(KeyCode::Down);
     session.press(KeyCode::Enter);
     assert_eq!(undone(&requests(&mut session)), None, "it was written to since");
@@ -203,8 +206,8 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
     // A late list does not replace a dialog that was opened in the meantime.
     let mut session = with_plan(plan());
     session.type_keys("2:undo\n?");
-    session.event(Event::Kept(kept()));
-    assert!(matches!(session.state.view.top(), Some(Overlay::Help { .. })));
+    session.event(Event::AppliedPlansListed(kept()));
+    assert!(matches!(session.state.view.top_overlay(), Some(Overlay::Help { .. })));
 }
 
 #[test]
@@ -212,12 +215,12 @@ fn rows_that_move_keep_the_cursor_on_its_partition() {
     let mut session = listed();
     session.type_keys(":sessions-0\n");
     session.press(KeyCode::Esc);
-    let before = session.state.selected_log().unwrap().dir_name.clone();
+    let before = session.state.selected_partition_row().unwrap().dir_name.clone();
     session.event(planned(plan()));
     session.type_keys(":sort bytes\n");
-    assert_eq!(session.state.selected_log().unwrap().dir_name, before);
-    session.event(Event::Listed(listing(crate::plan::StopState::Unclean)));
-    assert_eq!(session.state.selected_log().unwrap().dir_name, before);
+    assert_eq!(session.state.selected_partition_row().unwrap().dir_name, before);
+    session.event(Event::LogDirsListed(listing(crate::plan::StopState::Unclean)));
+    assert_eq!(session.state.selected_partition_row().unwrap().dir_name, before);
 }
 
 #[test]
@@ -226,7 +229,7 @@ fn a_preflight_without_problems_does_not_say_that_the_start_is_safe() {
     session.take();
     session.type_keys(":preflight\n");
     assert_eq!(requests(&mut session), [Effect::Preflight]);
-    session.event(Event::Preflight([0, 0, 0]));
+    session.event(Event::PreflightEnded([0, 0, 0]));
     session.assert_readable("Preflight found no problems");
     assert!(!session.screen(80, 24).contains("SAFE TO START"));
 }

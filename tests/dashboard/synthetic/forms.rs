@@ -18,10 +18,10 @@ use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::work::WorkKind;
 use crate::disk::RealStorage;
 use crate::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
-use crate::plan::loss::Holders;
+use crate::plan::loss::ReplicaHolders;
 use crate::plan::{DirRepair, HandOver, PlanKind, RecoveryPlan, ReplicaEvidence, StopState};
 use crate::present::facts::BrokerRunState;
-use crate::present::offline::repair_options::{OPTIONS, compare, damaged};
+use crate::present::offline::repair_options::{OPTIONS, compare_repairs, damaged_partitions};
 use crate::present::offline::request::Request;
 
 /// A session over the crashed demo broker, in which payments-1 has a corrupt batch at offset 333.
@@ -50,15 +50,15 @@ impl FormSession {
             dir.partitions.clear();
         }
         let mut session = Session::new();
-        session.event(Event::Opened(Box::new(broker())));
-        session.event(Event::Listed(dirs));
+        session.event(Event::BrokerOpened(Box::new(broker())));
+        session.event(Event::LogDirsListed(dirs));
         let scan = make(&spec);
         let tried = OPTIONS.map(|option| {
             let mut spec = spec.clone();
             spec.decisions.others = option;
             (option, make(&spec))
         });
-        let repairs = compare(&damaged(&scan), &tried, &|_| Holders::default());
+        let repairs = compare_repairs(&damaged_partitions(&scan), &tried, &|_| ReplicaHolders::default());
         begin_check(&mut session, Vec::new());
         end_check_with_repairs(&mut session, scan, repairs);
         session.take();
@@ -85,7 +85,7 @@ impl FormSession {
             Submission::Recovery { decisions, hand_over } => {
                 spec.hand_over = *hand_over;
                 spec.decisions.by_partition.extend(decisions.iter().cloned());
-                FormResult::Planned { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), unstored: None }
+                FormResult::Planned { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), why_not_stored: None }
             }
             Submission::Preview(Request::Truncate { partition, target, .. }) => {
                 let targets = [(partition.clone(), *target)].into();
@@ -183,7 +183,7 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
     session.press(KeyCode::Esc);
     assert_eq!(session.take_acts(), [Effect::CancelPlan]);
     session.event(planned(plan_of_cuts()));
-    assert!(session.state.view.top().is_none());
+    assert!(session.state.view.top_overlay().is_none());
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn a_failed_plan_closes_the_dialog_that_waits_for_it() {
     let mut session = listed();
     session.type_keys("R");
     session.event(Event::PlanFailed("The disk is gone.".to_owned()));
-    assert!(session.state.view.top().is_none());
+    assert!(session.state.view.top_overlay().is_none());
     session.assert_readable("The disk is gone.");
 }
 
@@ -213,7 +213,7 @@ fn a_running_broker_is_explained_with_the_alternatives() {
     let mut session = listed();
     let mut broker = broker();
     broker.broker_state = BrokerRunState::Running { pid: Some(812) };
-    session.event(Event::Opened(Box::new(broker)));
+    session.event(Event::BrokerOpened(Box::new(broker)));
     let cause = "The broker is running (pid 812). krescue changes its files only while it is stopped.";
     session.type_keys("R");
     session.assert_readable(cause);
@@ -232,7 +232,7 @@ fn a_broker_that_starts_during_the_confirmation_stops_the_apply() {
     session.type_keys(":plan\nw");
     let mut broker = broker();
     broker.broker_state = BrokerRunState::Running { pid: None };
-    session.event(Event::Opened(Box::new(broker)));
+    session.event(Event::BrokerOpened(Box::new(broker)));
     session.later(PROMPT_GUARD_MS);
     session.take();
     session.type_keys("y");
@@ -272,7 +272,7 @@ fn a_plan_without_changes_offers_no_confirmation() {
     let mut session = with_plan(plan_of_nothing());
     session.type_keys("Rw");
     session.assert_readable("There is nothing to apply.");
-    assert!(!is_confirming(&session) && !session.state.session.is_armed());
+    assert!(!is_confirming(&session) && !session.state.session.is_write_enabled());
 }
 
 #[test]
@@ -281,10 +281,10 @@ fn the_undo_list_explains_why_a_plan_cannot_be_undone() {
     session.type_keys("U");
     let titles = [(kept()[0].plan.clone(), "Recover the broker".to_owned())];
     session.event(Event::AppliedTitles(titles.into()));
-    session.event(Event::Kept(kept()));
+    session.event(Event::AppliedPlansListed(kept()));
     session.assert_readable("› Recover the broker");
     session.assert_readable("It changed payments-1 and notifications-0.");
-    session.assert_readable(kept()[1].why_not.as_ref().unwrap());
+    session.assert_readable(kept()[1].undo_refusal.as_ref().unwrap());
 }
 
 #[test]
@@ -293,7 +293,7 @@ fn a_blocked_undo_leads_to_the_undo_of_the_later_plan() {
     session.type_keys("U");
     let later = kept()[0].plan.clone();
     session.event(Event::UndoOrder([(kept()[1].plan.clone(), later.clone())].into()));
-    session.event(Event::Kept(kept()));
+    session.event(Event::AppliedPlansListed(kept()));
     session.type_keys("j");
     session.assert_readable(&format!("the later plan {} must be undone first", &later[..8]));
     session.take_acts();

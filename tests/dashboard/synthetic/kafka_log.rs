@@ -14,7 +14,7 @@ use super::verdict::running;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::panes::kafka_log::state::ShownLog;
+use crate::dashboard::panes::kafka_log::state::LoadedServerLog;
 use crate::observe::server_log::entries::{EntryReader, LogEntries};
 use crate::plan::StopState;
 
@@ -35,7 +35,11 @@ fn entries(bytes: &[u8]) -> LogEntries {
 }
 
 fn send(session: &mut Session, reader: &EntryReader) {
-    let log = ShownLog { source: "/var/log/kafka/server.log".to_owned(), is_journal: false, entries: reader.entries() };
+    let log = LoadedServerLog {
+        source: "/var/log/kafka/server.log".to_owned(),
+        is_journal: false,
+        entries: reader.entries(),
+    };
     session.event(Event::KafkaLog(Ok(Arc::new(log))));
 }
 
@@ -82,7 +86,7 @@ fn each_fatal_log_has_a_cause_and_no_successful_startup_has_one() {
     let mut causes = String::new();
     for (name, bytes) in golden_logs() {
         let log = entries(&bytes);
-        let cause = log.all.iter().find(|entry| Some(entry.id) == log.cause);
+        let cause = log.all.iter().find(|entry| Some(entry.id) == log.cause_id);
         if name.contains("-fatal-") {
             assert!(cause.is_some(), "{name}");
             failed += 1;
@@ -133,7 +137,7 @@ fn the_filter_searches_folded_lines_and_esc_clears_it_before_it_leaves() {
     assert!(screen.contains("Error while appending") && !screen.contains("fetch request"), "{screen}");
     session.press(KeyCode::Esc);
     assert!(session.screen(120, 32).contains("fetch request"));
-    assert!(!session.state.view.table.filter.is_active());
+    assert!(!session.state.view.recovery_table.filter.is_active());
     session.press(KeyCode::Esc);
     assert_eq!(session.state.view.pane, PaneId::Volumes);
 }
@@ -179,7 +183,7 @@ fn all_eight_tabs_have_a_title_at_80_columns_and_tab_visits_the_last() {
     let mut session = running();
     let mut dirs = listing(StopState::Unclean);
     "a.checkpoints.internal-0".clone_into(&mut dirs[0].partitions[0].dir_name);
-    session.event(Event::Listed(dirs));
+    session.event(Event::LogDirsListed(dirs));
     session.type_keys("7");
     session.press(KeyCode::Tab);
     let screen = session.screen(80, 24);

@@ -28,8 +28,8 @@ fn the_keys_of_levels_and_commands_are_the_same_in_every_pane() {
         for code in [KeyCode::Esc, KeyCode::Left, KeyCode::Char('h')] {
             assert_eq!(action(code), Action::Back, "{pane:?}");
         }
-        assert_eq!(action(KeyCode::Char('d')), Action::Choose('d'), "{pane:?}");
-        assert_eq!(action(KeyCode::Char('c')), Action::OpenLines, "{pane:?}");
+        assert_eq!(action(KeyCode::Char('d')), Action::Letter('d'), "{pane:?}");
+        assert_eq!(action(KeyCode::Char('c')), Action::OpenShellCommands, "{pane:?}");
     }
 }
 
@@ -76,7 +76,7 @@ fn the_rows_of_the_menu_do_what_their_commands_do() {
             session.take_acts()
         };
         let typed = after(&format!("{}:{command}\n", &row[..row.len() - 2]));
-        assert!(typed.iter().any(|effect| matches!(effect, Effect::Ask(_))), "{command}");
+        assert!(typed.iter().any(|effect| matches!(effect, Effect::Query(_))), "{command}");
         assert_eq!(after(row), typed, "{command}");
     }
 }
@@ -107,22 +107,22 @@ fn the_common_keys_are_the_same_in_every_dialog() {
     for (plan, opens) in forms.map(|keys| (plan(), keys)).into_iter().chain(prompts) {
         let mut session = with_plan(plan);
         // The name of the host confirms some plans, so its first letter is text.
-        "node-07".clone_into(&mut session.state.setup.host);
+        "node-07".clone_into(&mut session.state.setup.host_name);
         session.type_keys(opens);
-        session.event(Event::Kept(kept()));
-        assert!(session.state.view.top().is_some(), "{opens:?}");
+        session.event(Event::AppliedPlansListed(kept()));
+        assert!(session.state.view.top_overlay().is_some(), "{opens:?}");
         let action = |code: KeyCode| session.root.on_key(&session.state, code.into());
         for (code, step) in [(Down, 1), (Char('j'), 1), (Up, -1), (Char('k'), -1)] {
             assert_eq!(action(code), Action::MoveBy(step), "{code} after {opens:?}");
         }
         assert_eq!(action(Char('q')), action(Esc), "{opens:?}");
         // The help has no details, so there the letter starts a search.
-        assert_eq!(action(Char('d')) == Action::Choose('d'), opens != "?", "{opens:?}");
+        assert_eq!(action(Char('d')) == Action::Letter('d'), opens != "?", "{opens:?}");
         let dialogs = session.state.view.overlays.len();
         session.type_keys(if opens == "?" { "" } else { "y" });
         assert_eq!(session.state.view.overlays.len(), dialogs, "y after {opens:?}");
         session.type_keys(if opens.ends_with('w') { "qq" } else { "q" });
-        assert!(session.state.view.top().is_none(), "q after {opens:?}");
+        assert!(session.state.view.top_overlay().is_none(), "q after {opens:?}");
     }
 }
 
@@ -136,10 +136,10 @@ fn y_on_a_plan_leads_to_its_confirmation_and_never_skips_it() {
     session.type_keys("yyy");
     session.later(PROMPT_GUARD_MS);
     session.type_keys("jd");
-    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some()));
-    assert!(!session.state.world.plan.as_ref().unwrap().applied);
+    assert!(matches!(session.state.view.top_overlay(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some()));
+    assert!(!session.state.world.plan.as_ref().unwrap().is_applied);
     session.type_keys("y");
-    assert!(session.state.world.plan.as_ref().unwrap().applied);
+    assert!(session.state.world.plan.as_ref().unwrap().is_applied);
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn actions_that_cannot_apply_are_hidden() {
         let mut session = listed();
         let mut broker = broker();
         broker.broker_state = broker_state;
-        session.event(Event::Opened(Box::new(broker)));
+        session.event(Event::BrokerOpened(Box::new(broker)));
         let mut screens = session.screen(200, 50);
         session.type_keys("x");
         screens += &session.screen(200, 50);
@@ -172,7 +172,7 @@ fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
         let mut session = listed();
         let mut dirs = listing(StopState::Unclean);
         partition.clone_into(&mut dirs[0].partitions[0].dir_name);
-        session.event(Event::Listed(dirs));
+        session.event(Event::LogDirsListed(dirs));
         assert_eq!(session.screen(80, 24).contains("6 Mirror"), next == PaneId::Mirror);
         session.type_keys("5");
         session.press(KeyCode::Tab);
@@ -185,7 +185,7 @@ fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
 #[test]
 fn q_quits_once_the_work_has_finished() {
     let mut session = listed();
-    session.state.view.overlays.push(Overlay::Quit);
+    session.state.view.overlays.push(Overlay::QuitQuestion);
     session.assert_readable("The work has finished.");
     session.type_keys("q");
     assert!(session.take().contains(&Effect::Quit));

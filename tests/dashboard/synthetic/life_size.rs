@@ -19,7 +19,7 @@ use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::dashboard::state::sample::{HostSample, SampledDir};
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::metadata::LogConfig;
-use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::cluster::{InSyncEstimate, ReplicaRow};
 use crate::plan::StopState;
 use crate::plan::preflight::CheckSources;
 use crate::plan::retention::{CheckpointTimes, HighWatermark, RetainedLog, SegmentFacts};
@@ -79,14 +79,19 @@ impl Broker {
     fn open(&mut self) {
         let running =
             BrokerFacts { node_id: Some(1), broker_state: BrokerRunState::Running { pid: Some(7) }, ..broker() };
-        self.session.event(Event::Opened(Box::new(running)));
-        self.session.event(Event::Listed(self.listing()));
+        self.session.event(Event::BrokerOpened(Box::new(running)));
+        self.session.event(Event::LogDirsListed(self.listing()));
         let mut retention = facts();
         retention.host.logs.clone_from(&self.logs);
-        self.session.event(Event::Retention(Ok(Arc::new(retention))));
+        self.session.event(Event::RetentionRead(Ok(Arc::new(retention))));
         let dirs = [0, 1].map(|dir| volumes::volume(dir, 1_400_000, self.of_dir(dir).map(usage).collect()));
         let report = VolumeReport::of(dirs.into(), &[], NOW, 100);
-        self.session.event(Event::Volumes(Ok(Arc::new(VolumesFacts { report, dirs_done: 2, dirs_total: 2, at: NOW }))));
+        self.session.event(Event::VolumesMeasured(Ok(Arc::new(VolumesFacts {
+            report,
+            dirs_done: 2,
+            dirs_total: 2,
+            at: NOW,
+        }))));
         let sources = CheckSources::read(HEALTH_SOURCES);
         self.session.event(Event::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources }));
         super::fixtures::end_running_check(&mut self.session);
@@ -122,7 +127,7 @@ impl Broker {
             usage: usage(log),
             partition: Some(log.facts.topic_partition.clone()),
             segments: log.facts.segments.clone(),
-            stale: Vec::new(),
+            stale_segments: Vec::new(),
             tail: None,
             recovery_point: log.facts.segments.last().map(|active| active.base_offset),
             high_watermark: None,
@@ -135,7 +140,7 @@ impl Broker {
             Arc::new(SampledDir { at: now, files, space, crash_cost: None, open_files: None })
         };
         let dirs = vec![dir(0), dir(1)];
-        self.session.event(Event::Sampled(HostSample { dirs, now }));
+        self.session.event(Event::HostSampled(HostSample { dirs, now }));
     }
 
     /// Gives the cluster's answer, in which `change` may alter each replica.
@@ -159,7 +164,7 @@ impl Broker {
         cluster.brokers.truncate(1);
         cluster.quorum = None;
         cluster.forecasts.clear();
-        self.session.event(Event::Cluster(Box::new(cluster)));
+        self.session.event(Event::ClusterSampled(Box::new(cluster)));
     }
 
     /// Lets two seconds pass, in which each partition of the fastest topic gets `kib` a second, and the others 1 KiB.
@@ -197,8 +202,8 @@ impl Broker {
     }
 
     fn rate_of(&self, topic: &str) -> Option<u64> {
-        let writes = self.session.state.world.logs.writes()?;
-        Some(writes.topics().iter().find(|(name, _)| name == topic).map_or(0, |(_, rate)| *rate))
+        let writes = self.session.state.world.logs.write_rates()?;
+        Some(writes.topic_rates().iter().find(|(name, _)| name == topic).map_or(0, |(_, rate)| *rate))
     }
 }
 
@@ -275,7 +280,7 @@ fn the_next_deletion_is_still_named_once_it_is_due() {
 #[test]
 fn a_name_can_begin_with_a_letter_that_is_also_a_key() {
     let mut host = Broker::new();
-    host.session.event(Event::Opened(Box::new(broker())));
+    host.session.event(Event::BrokerOpened(Box::new(broker())));
     host.session.type_keys("Tdead");
     assert!(line_with(&host.session.screen(80, 24), "› Partition").contains(" dead▏"));
 }
@@ -304,7 +309,7 @@ fn a_rate_counts_appends_across_a_roll_and_no_deletion_or_truncation() {
 #[test]
 fn a_restart_forgets_the_rates() {
     let mut host = Broker::busy();
-    host.session.event(Event::Opened(Box::new(broker())));
+    host.session.event(Event::BrokerOpened(Box::new(broker())));
     assert!(!host.session.screen(160, 45).contains("Writes"));
     host.session.later(60_000);
     host.open();
@@ -335,10 +340,10 @@ fn an_internal_partition_with_a_problem_or_an_unusual_size_has_its_own_row() {
     let damaged =
         listing[0].partitions.iter_mut().find(|partition| partition.dir_name == "__consumer_offsets-2").unwrap();
     damaged.findings.push(Finding::new(FindingCode::CrcMismatch, Severity::Loss, "The checksum is wrong."));
-    host.session.event(Event::Listed(listing));
+    host.session.event(Event::LogDirsListed(listing));
     host.answer(|row| {
         if row.partition.to_string() == "__consumer_offsets-4" {
-            (row.isr, row.leader, row.in_sync_in) = (Vec::new(), None, InSyncIn::Unknown);
+            (row.isr, row.leader, row.in_sync_in) = (Vec::new(), None, InSyncEstimate::Unknown);
         }
     });
     for (keys, rows) in [
@@ -373,7 +378,7 @@ fn the_command_line_goes_to_a_topic_by_any_part_of_its_name() {
 #[test]
 fn both_forms_list_the_names_that_contain_the_typed_text_and_tab_takes_the_chosen_one() {
     let mut host = Broker::new();
-    host.session.event(Event::Opened(Box::new(broker())));
+    host.session.event(Event::BrokerOpened(Box::new(broker())));
     let cases =
         [("W", "fulfilment", "orders.fulfilment.enriched.v2 "), ("T", "fulfilment.raw", "orders.fulfilment.raw.v2-1 ")];
     for (key, typed, second) in cases {
@@ -401,7 +406,7 @@ fn the_panes_keep_their_place_whatever_the_verdict_says() {
         })
     };
     assert_eq!(tabs(&mut host), [Some(4); 3]);
-    host.answer(|row| (row.isr, row.leader, row.in_sync_in) = (Vec::new(), None, InSyncIn::Unknown));
+    host.answer(|row| (row.isr, row.leader, row.in_sync_in) = (Vec::new(), None, InSyncEstimate::Unknown));
     assert_eq!(tabs(&mut host), [Some(4); 3]);
     host.session.type_keys("?");
     host.session.press(KeyCode::Esc);

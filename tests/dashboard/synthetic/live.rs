@@ -12,7 +12,7 @@ use crate::client::{KafkaError, LogDirReport};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange, TemporaryChange};
+use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedAdminPlan, RestorableChange};
 use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::admin::freed::BrokerFreed;
@@ -81,7 +81,7 @@ fn planned(session: &mut Session, plan: AdminChange) -> String {
     let hash = plan.hash();
     let command = plan.kafka_command("--bootstrap-server kafka-07:9092");
     let plan = AdminPlan { hash: hash.clone(), ..AdminPlan::from(plan) };
-    session.event(Event::ChangePlanned(Arc::new(CheckedChange { plan, command, refusal: None })));
+    session.event(Event::ChangePlanned(Arc::new(CheckedAdminPlan { plan, command, refusal: None })));
     session.take();
     hash
 }
@@ -90,8 +90,8 @@ fn apply(hash: String) -> Effect {
     Effect::ApplyChange { hash, folder: AdminFolder::Changes, is_lasting: false }
 }
 
-fn in_force(all: Vec<TemporaryChange>) -> Event {
-    Event::ChangesListed(ActiveChanges { combined: Vec::new(), all, lasting: Vec::new() })
+fn in_force(all: Vec<RestorableChange>) -> Event {
+    Event::ChangesListed(ActiveChanges { multi_topic_plans: Vec::new(), all, lasting: Vec::new() })
 }
 
 /// Answers the question of the plan on screen.
@@ -105,8 +105,8 @@ fn confirm(session: &mut Session, phrase: &str) {
 /// Returns why the plan on screen cannot be confirmed.
 fn refusal(session: &mut Session) -> String {
     session.type_keys("a");
-    match session.state.view.top() {
-        Some(Overlay::Plan(dialog)) if dialog.prompt.is_none() => dialog.refused.clone().unwrap(),
+    match session.state.view.top_overlay() {
+        Some(Overlay::Plan(dialog)) if dialog.prompt.is_none() => dialog.refusal.clone().unwrap(),
         other => panic!("{other:?}"),
     }
 }
@@ -127,7 +127,7 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
     // An action that is not available only shows its reason.
     session.type_keys("O");
     assert_eq!(session.take_acts(), []);
-    assert!(matches!(session.state.view.top(), Some(Overlay::Acts { refused: Some(_), .. })));
+    assert!(matches!(session.state.view.top_overlay(), Some(Overlay::Menu { refusal: Some(_), .. })));
     session.assert_readable("krescue has no saved retention of orders to restore.");
     session.press(KeyCode::Esc);
     session.type_keys("xi1h\n");
@@ -159,7 +159,7 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
     session.press(KeyCode::Esc);
     confirm(&mut session, "orders");
     assert_eq!(session.take_acts(), [apply(hash.clone())]);
-    assert!(!session.state.session.is_armed());
+    assert!(!session.state.session.is_write_enabled());
     session.event(Event::ChangeEnded {
         hash,
         result: Ok(vec![
@@ -167,20 +167,20 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
             ResultLine::NextCheck("each broker's next retention check runs within 5 min".to_owned()),
         ]),
     });
-    assert_eq!(session.take_acts(), [Effect::AskCluster]);
+    assert_eq!(session.take_acts(), [Effect::PollCluster]);
     keep("live-done", &mut session);
     // Once is enough.
     assert!(refusal(&mut session).contains("already applied"));
 }
 
 /// What brokers 1 to 3 have freed `seconds` after the change: 1 has made its pass, 2 has not, 3 does not answer.
-fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
+fn freed_after(seconds: i64, remain_reasons: Option<Vec<String>>) -> Event {
     let broker =
         |broker, now| BrokerFreed { broker, before: 47 << 30, now, records: if broker == 1 { 10_843_107 } else { 0 } };
     let plan = shortened();
     let freeing = Freeing {
         hash: plan.hash(),
-        so_far: FreeingProgress {
+        progress: FreeingProgress {
             since: NOW,
             at: Timestamp(NOW.0 + seconds * 1000),
             every_ms: Some(300_000),
@@ -189,13 +189,13 @@ fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
             brokers: vec![broker(1, Some(11 << 30)), broker(2, Some(47 << 30)), broker(3, None)],
         },
         plan: Arc::new(plan),
-        done: vec![
+        apply_results: vec![
             ResultLine::Done("in effect, read back from brokers 1, 2, 3".to_owned()),
             ResultLine::NextCheck("each broker's next retention check runs within 5 min".to_owned()),
         ],
-        stays,
+        remain_reasons,
     };
-    let brokers = BrokerResult::all(&freeing.so_far);
+    let brokers = BrokerResult::all(&freeing.progress);
     Event::ChangeFreed(Box::new(freeing), brokers)
 }
 
@@ -205,7 +205,7 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let hash = planned(&mut session, shortened());
     session.type_keys(":write\n");
     confirm(&mut session, "orders");
-    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: NOW }]));
+    session.event(in_force(vec![RestorableChange { plan: shortened(), since: NOW }]));
     session.event(Event::ChangeEnded {
         hash,
         result: Ok(vec![
@@ -231,16 +231,16 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     session.press(KeyCode::Esc);
     session.event(in_force(Vec::new()));
     session.event(freed_after(380, None));
-    assert_eq!(session.state.world.freeing, []);
+    assert_eq!(session.state.world.freed_space, []);
 }
 
 #[test]
 fn the_segments_are_read_again_as_soon_as_kafka_has_deleted_some() {
     let mut session = at_orders();
-    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: NOW }]));
+    session.event(in_force(vec![RestorableChange { plan: shortened(), since: NOW }]));
     let facts = Arc::new(super::segments::host::facts());
     let reads = [47, 49].map(|seconds| {
-        session.event(Event::Retention(Ok(Arc::clone(&facts))));
+        session.event(Event::RetentionRead(Ok(Arc::clone(&facts))));
         session.take();
         session.event(freed_after(seconds, None));
         session.take().contains(&Effect::ReadRetention)
@@ -286,7 +286,7 @@ fn a_deletion_names_its_risks_and_is_confirmed_by_partition_and_records() {
     session.later(PROMPT_GUARD_MS);
     session.type_keys("orders-7 11,448,000 records\n");
     assert_eq!(session.take_acts(), [apply(hash)]);
-    assert!(!session.state.session.is_armed());
+    assert!(!session.state.session.is_write_enabled());
 }
 
 #[test]
@@ -315,7 +315,7 @@ fn a_locked_session_applies_nothing() {
 #[test]
 fn a_temporary_change_is_shown_until_it_is_restored() {
     let mut session = at_orders();
-    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
+    session.event(in_force(vec![RestorableChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     keep("live-in-force", &mut session);
     session.type_keys("xO");
     let wish = AdminRequest::Restore { topic: "orders".to_owned() };
@@ -326,8 +326,8 @@ fn a_temporary_change_is_shown_until_it_is_restored() {
 fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
     let mut session = at_orders();
     session.type_keys("U");
-    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
-    session.event(Event::Kept(Vec::new()));
+    session.event(in_force(vec![RestorableChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
+    session.event(Event::AppliedPlansListed(Vec::new()));
     let warning = "Records that Kafka has deleted do not come back.";
     session.assert_readable(warning);
     keep("live-undo", &mut session);
@@ -363,7 +363,7 @@ fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
 fn a_temporary_change_is_shown_while_the_broker_is_stopped() {
     let mut session = listed();
     assert!(!session.screen(80, 24).contains("EMERGENCY"));
-    session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
+    session.event(in_force(vec![RestorableChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
     for pane in ["1", "3", "5", "7"] {
         session.type_keys(pane);
         let screen = session.screen(80, 24);
@@ -384,7 +384,7 @@ fn neither_a_longer_retention_nor_a_change_to_another_cluster_is_an_emergency() 
     for plan in [longer, elsewhere] {
         let mut session = listed();
         let since = Timestamp(NOW.0 - 7_200_000);
-        session.event(in_force(vec![TemporaryChange { plan, since }]));
+        session.event(in_force(vec![RestorableChange { plan, since }]));
         assert!(!session.screen(80, 24).contains("EMERGENCY"));
     }
 }
@@ -421,11 +421,11 @@ fn the_details_of_a_plan_repeat_nothing_of_its_summary() {
 
 #[test]
 fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space() {
-    let dir = |path: &str, usable: Option<u64>| LogDirReport {
+    let dir = |path: &str, usable_bytes: Option<u64>| LogDirReport {
         path: path.into(),
-        error: usable.is_none().then_some(KafkaError(56)),
-        total: Some(1000),
-        usable,
+        error: usable_bytes.is_none().then_some(KafkaError(56)),
+        total_bytes: Some(1000),
+        usable_bytes,
         replicas: Vec::new(),
     };
     let own = [dir("/var/lib/k1", Some(900)), dir("/small", Some(10)), dir("/offline", None), dir("/large", Some(500))];
@@ -436,7 +436,7 @@ fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space()
     {
         let mut session = told();
         session.state.world.broker.as_mut().unwrap().broker_state = BrokerRunState::Running { pid: None };
-        session.event(Event::Cluster(Box::new(facts.clone())));
+        session.event(Event::ClusterSampled(Box::new(facts.clone())));
         session.type_keys("\n/orders-7\n");
         session.take();
         session.type_keys(keys);

@@ -14,10 +14,10 @@ use super::session::Session;
 use super::sizes;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::panes::mirror::state::{MirrorItem, MirrorPage, MirrorRow, MirrorSection};
+use crate::dashboard::panes::mirror::state::{MirrorItem, MirrorPage, MirrorRowKey, MirrorSection};
 use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts};
-use crate::mirror::{FailoverPosition, FlowName, MirrorFacts, MirrorProperties, Thinning, known_flows};
+use crate::mirror::{FailoverPosition, FlowName, MirrorFacts, MirrorProperties, SyncThinning, known_flows};
 use crate::present::mirror::{FailoverAction, FailoverRequest, MirrorState};
 use crate::terms::{Offset, Timestamp};
 
@@ -39,7 +39,7 @@ fn world() -> MirrorState {
             log_dirs: &dirs,
             host: "kafka-07",
             now: READ_AT,
-            thinning: Thinning::Cursor,
+            thinning: SyncThinning::Cursor,
             counter: &AtomicU64::new(0),
         };
         let mut cluster = read_cluster_facts(&RealStorage, request).unwrap();
@@ -47,7 +47,7 @@ fn world() -> MirrorState {
         facts.clusters.insert(alias.to_owned(), cluster);
     }
     MirrorState {
-        words: ["--mm2", "/etc/kafka/mm2.properties"].map(str::to_owned).to_vec(),
+        command_options: ["--mm2", "/etc/kafka/mm2.properties"].map(str::to_owned).to_vec(),
         ..MirrorState::new(&facts, &known_flows(&facts, None), None)
     }
 }
@@ -57,16 +57,16 @@ fn read() -> Session {
     let mut session = listed();
     session.event(Event::Tick(Timestamp(READ_AT.0 + 2_000)));
     session.type_keys("6");
-    session.event(Event::Mirror(Ok(Arc::new(world()))));
+    session.event(Event::MirrorRead(Ok(Arc::new(world()))));
     session
 }
 
 /// Returns the group and the partition under the cursor.
 fn selected(session: &mut Session) -> (String, String) {
-    session.state.refresh();
-    match session.state.view.mirror.selected() {
-        Some(MirrorRow::Group(group, topic, partition)) => (group.clone(), format!("{topic}-{partition}")),
-        Some(MirrorRow::Partition(topic, partition)) => (String::new(), format!("{topic}-{partition}")),
+    session.state.refresh_tables();
+    match session.state.view.mirror.selected_key() {
+        Some(MirrorRowKey::Group(group, topic, partition)) => (group.clone(), format!("{topic}-{partition}")),
+        Some(MirrorRowKey::Partition(topic, partition)) => (String::new(), format!("{topic}-{partition}")),
         other => panic!("{other:?}"),
     }
 }
@@ -78,7 +78,7 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
     keep("mirror-unread", &mut session);
     session.assert_readable("Press r to read its offset syncs");
     session.type_keys("r");
-    assert!(session.state.view.mirror.reading);
+    assert!(session.state.view.mirror.is_reading);
     assert!(session.take_acts().contains(&Effect::ReadMirror));
     session.type_keys("r");
     assert!(!session.take_acts().contains(&Effect::ReadMirror));
@@ -115,13 +115,13 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     session.type_keys(":sort replayed\n");
     assert_eq!(selected(&mut session), here);
     let again = |session: &mut Session| -> Vec<u64> {
-        session.state.refresh();
+        session.state.refresh_tables();
         let Some(Ok(world)) = &session.state.world.mirror else { panic!("nothing was read") };
         let read_again = |item: &MirrorItem| {
             let MirrorItem::Group(0, index) = *item else { panic!("not a group of the flow: {item:?}") };
-            world.flows[0].positions[index].read_again.unwrap_or(u64::MAX)
+            world.flows[0].positions[index].max_replayed.unwrap_or(u64::MAX)
         };
-        session.state.view.mirror.rows(MirrorSection::Groups).0.iter().map(read_again).collect()
+        session.state.view.mirror.rows_and_cursor(MirrorSection::Groups).0.iter().map(read_again).collect()
     };
     let down = again(&mut session);
     assert!(down.is_sorted_by(|a, b| a >= b) && down.first() > down.last(), "{down:?}");
@@ -133,12 +133,12 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     assert_eq!(selected(&mut session), here);
     let all = down.len();
     session.type_keys(&format!("/!^{}$\n", here.0));
-    session.state.refresh();
-    assert!(session.state.view.mirror.rows(MirrorSection::Groups).0.len() < all);
+    session.state.refresh_tables();
+    assert!(session.state.view.mirror.rows_and_cursor(MirrorSection::Groups).0.len() < all);
     assert_ne!(selected(&mut session).0, here.0);
     session.press(KeyCode::Esc);
-    session.state.refresh();
-    assert_eq!(session.state.view.mirror.rows(MirrorSection::Groups).0.len(), all);
+    session.state.refresh_tables();
+    assert_eq!(session.state.view.mirror.rows_and_cursor(MirrorSection::Groups).0.len(), all);
     session.type_keys(":sort nonsense\n");
     assert!(session.screen(200, 50).contains("There is no column named nonsense"));
 }
@@ -155,7 +155,7 @@ fn failover_by_name_goes_to_the_groups_of_the_flow() {
     assert!(screen.contains(line), "{screen}");
 
     let mut session = listed();
-    session.event(Event::Mirror(Err("cannot read cluster \"primary\"".to_owned())));
+    session.event(Event::MirrorRead(Err("cannot read cluster \"primary\"".to_owned())));
     session.type_keys(":failover\n");
     assert!(session.take_acts().contains(&Effect::ReadMirror));
 }
@@ -167,7 +167,10 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
     session.type_keys(":failover set\n");
     assert_eq!(session.take_acts(), []);
     assert!(session.screen(120, 32).contains("--cluster secondary=HOST:PORT"));
-    session.event(Event::Mirror(Ok(Arc::new(MirrorState { living: vec!["secondary".to_owned()], ..world() }))));
+    session.event(Event::MirrorRead(Ok(Arc::new(MirrorState {
+        running_clusters: vec!["secondary".to_owned()],
+        ..world()
+    }))));
     session.event(Event::ClusterLost { cause: "refused".to_owned(), at: READ_AT });
     session.type_keys(":failover\n");
     let (group, _) = selected(&mut session);
@@ -175,7 +178,7 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
         [("xs", vec![group]), ("xa", vec![]), ("f", vec![]), (":failover set g-101\n", vec!["g-101".to_owned()])]
     {
         session.type_keys(keys);
-        let wish = FailoverRequest { flow: FlowName::new("primary", "secondary"), act: FailoverAction::Set(groups) };
+        let wish = FailoverRequest { flow: FlowName::new("primary", "secondary"), action: FailoverAction::Set(groups) };
         assert_eq!(session.take_acts(), [Effect::PlanFailover(wish)]);
         session.event(Event::ChangeNotPlanned("no answer".to_owned()));
     }
@@ -192,20 +195,20 @@ fn small_world(behind: Option<u64>) -> MirrorState {
     flow.status.partitions.truncate(1);
     let lag = &mut flow.status.partitions[0];
     (lag.topic, lag.partition) = ("orders".to_owned(), 0);
-    (lag.source, lag.behind) = (Some((Offset(0), Offset(1_000))), behind);
-    lag.headroom = Some(900);
+    (lag.source_range, lag.lag_records) = (Some((Offset(0), Offset(1_000))), behind);
+    lag.headroom_offsets = Some(900);
     let group = |(group, commit): (&str, i64)| FailoverPosition {
         group: group.to_owned(),
         topic: "orders".to_owned(),
         remote_topic: "primary.orders".to_owned(),
         partition: 0,
-        upstream: Some(Offset(commit)),
+        source_commit: Some(Offset(commit)),
         committed_at: None,
         target_commit: None,
-        checkpoint: None,
-        position: Some(Offset(480)),
-        source: None,
-        read_again: behind.map(|_| 20),
+        checkpoint_offset: None,
+        resume_offset: Some(Offset(480)),
+        resume_offset_source: None,
+        max_replayed: behind.map(|_| 20),
         notes: Vec::new(),
     };
     flow.positions = [("done", 1_000), ("fast", 970), ("slow", 500)].map(group).into();
@@ -214,7 +217,7 @@ fn small_world(behind: Option<u64>) -> MirrorState {
 
 fn showing(world: MirrorState) -> Session {
     let mut session = read();
-    session.event(Event::Mirror(Ok(Arc::new(world))));
+    session.event(Event::MirrorRead(Ok(Arc::new(world))));
     session
 }
 
@@ -249,7 +252,7 @@ fn an_unknown_loss_is_not_shown_as_zero() {
 
     let mut world = small_world(Some(100));
     let mut other = world.flows[0].status.partitions[0].clone();
-    (other.partition, other.behind) = (1, None);
+    (other.partition, other.lag_records) = (1, None);
     world.flows[0].status.partitions.push(other);
     let mut session = showing(world);
     session.assert_readable("loses at least 100 records");
@@ -264,7 +267,7 @@ fn an_unknown_loss_is_not_shown_as_zero() {
 fn records_that_retention_deleted_before_the_copy_are_not_left_out() {
     let mut world = small_world(Some(100));
     let lag = &mut world.flows[0].status.partitions[0];
-    (lag.source, lag.headroom) = (Some((Offset(900), Offset(1_000))), Some(-25));
+    (lag.source_range, lag.headroom_offsets) = (Some((Offset(900), Offset(1_000))), Some(-25));
     let mut session = showing(world);
     session.assert_readable("Retention deleted 25 more before they were copied.");
     assert_eq!(row_end(&session.screen(120, 32), "slow", 1), "100+");
@@ -276,12 +279,12 @@ fn every_finding_and_its_remedy_are_shown_in_full() {
     assert!(lints.len() > 3);
     let mut session = read();
     session.type_keys("n");
-    let longest = lints.iter().map(|lint| lint.text.len() + lint.next.len()).max();
+    let longest = lints.iter().map(|lint| lint.text.len() + lint.next_step.len()).max();
     for lint in lints {
         let screen = session.screen(80, 24);
-        for text in [&lint.text, &lint.next] {
+        for text in [&lint.text, &lint.next_step] {
             assert!(shows_whole(&screen, text), "{text}\n{screen}");
-            if longest == Some(lint.text.len() + lint.next.len()) {
+            if longest == Some(lint.text.len() + lint.next_step.len()) {
                 session.assert_readable(text);
             }
         }
@@ -324,8 +327,8 @@ fn a_flow_without_recent_heartbeats_is_not_shown_as_running() {
     for (age_ms, is_stalled) in [(10_000, false), (3_600_000, true)] {
         let mut world = small_world(Some(100));
         let status = &mut world.flows[0].status;
-        status.heartbeat = Some(Timestamp(READ_AT.0 - age_ms));
-        for task in &mut status.tasks {
+        status.copied_heartbeat_at = Some(Timestamp(READ_AT.0 - age_ms));
+        for task in &mut status.task_statuses {
             task.state = "RUNNING".to_owned();
         }
         let screen = showing(world).screen(200, 50);

@@ -63,7 +63,7 @@ fn a_new_order_keeps_the_selection() {
 #[test]
 fn the_metadata_log_has_no_made_up_size_and_is_not_selected_first() {
     let mut session = listed();
-    session.event(Event::Listed(with_metadata_log()));
+    session.event(Event::LogDirsListed(with_metadata_log()));
     for (keys, first) in [("2", "audit-0"), (":sort partition\ng", "__consumer_offsets-0")] {
         session.type_keys(keys);
         assert_eq!(selected(&mut session), first);
@@ -85,7 +85,7 @@ fn a_preflight_finding_is_a_row_with_its_whole_text_and_remedy() {
     dirs[0].findings.push(problem.finding.clone());
     let mut session = listed();
     begin_check(&mut session, vec![problem]);
-    session.event(Event::Listed(dirs));
+    session.event(Event::LogDirsListed(dirs));
     session.type_keys("2");
     assert!(line_with(&session.screen(80, 24), "› Config").contains("Blocks startup"));
     session.assert_readable(remedy);
@@ -108,8 +108,8 @@ fn refusals_are_shown_in_full() {
 fn an_open_partition_labels_its_numbers_and_scrolls_to_its_bytes() {
     let mut session = scanned();
     session.type_keys("i");
-    let log = session.state.selected_log().unwrap().id;
-    session.event(Event::Bytes { log, view: bytes() });
+    let log = session.state.selected_partition_row().unwrap().id;
+    session.event(Event::BytesRead { log, view: bytes() });
     session.assert_readable("checkpointed high watermark 4,000");
     let mut seen = String::new();
     for _ in 0..80 {
@@ -143,11 +143,11 @@ fn the_broker_page_has_the_facts_of_the_host() {
 #[test]
 fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(BrokerFacts {
+    session.event(Event::BrokerOpened(Box::new(BrokerFacts {
         broker_state: BrokerRunState::Running { pid: Some(812) },
         ..broker()
     })));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(Event::LogDirsListed(listing(StopState::Unclean)));
     session.assert_readable("Press S to scan for damage.");
     session.type_keys("2");
     line_with(&session.screen(120, 32), "After a crash, Kafka would recover 709 KiB");
@@ -160,7 +160,7 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     session.event(Event::WorkStarted { kind, at: NOW });
     let log_dir = dirs()[0].clone();
     let dir_name = "payments-1".to_owned();
-    session.event(Event::Work(JobEvent::Log {
+    session.event(Event::WorkReported(JobEvent::Log {
         log_dir: log_dir.clone(),
         dir_name: dir_name.clone(),
         state: LogState::Scanning,
@@ -173,7 +173,7 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
             at: Timestamp(NOW.0 + i64::from(second) * 1000),
         });
     }
-    session.event(Event::Work(JobEvent::Segment {
+    session.event(Event::WorkReported(JobEvent::Segment {
         log_dir,
         dir_name,
         base_offset: crate::terms::Offset(100),
@@ -193,11 +193,11 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
 /// Applies `plan` in 2.5 seconds and opens the Broker page.
 fn applied(plan: crate::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
-    let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
+    let kind = WorkKind::Apply { job: "job-1".to_owned(), plan_hash: HASH.to_owned() };
     session.event(Event::WorkStarted { kind, at: NOW });
     session.event(Event::Progress { progress: progress(Phase::Applying, [0, 0], (2, 2)), at: Timestamp(NOW.0 + 2500) });
     let outcome = JobOutcome::Done;
-    session.event(Event::Work(JobEvent::Ended { outcome }));
+    session.event(Event::WorkReported(JobEvent::Ended { outcome }));
     session.state.view.overlays.clear();
     session.type_keys("2b");
     session
@@ -219,7 +219,7 @@ fn every_view_fits_every_size_with_long_names() {
     }
     for keys in ["", "2", "2i", "2b", "2zG", "2/none\n"] {
         let mut session = with_plan(plan());
-        session.event(Event::Listed(dirs.clone()));
+        session.event(Event::LogDirsListed(dirs.clone()));
         session.type_keys(keys);
         for (width, height) in sizes(&[0, 1, 40, 41, 59, 80, 116, 156, 500], [0, 1, 10, 11, 13, 18, 24, 40, 120]) {
             let lines = session.screen(width, height).lines().count();
@@ -235,10 +235,10 @@ fn many_findings_do_not_hide_the_partitions_in_progress() {
         Finding::new(FindingCode::StrayPartition, Severity::Loss, "It is stray.").file(format!("old-{number}"))
     }));
     let mut session = listed();
-    session.event(Event::Listed(listing));
+    session.event(Event::LogDirsListed(listing));
     let kind = WorkKind::Scan;
     session.event(Event::WorkStarted { kind, at: NOW });
-    session.event(Event::Work(JobEvent::Log {
+    session.event(Event::WorkReported(JobEvent::Log {
         log_dir: dirs()[0].clone(),
         dir_name: "audit-0".to_owned(),
         state: LogState::Scanning,

@@ -3,9 +3,9 @@
 use crate::dashboard::action::PaneId;
 use crate::dashboard::event::Event;
 use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::{ScreenSource, Setup};
+use crate::dashboard::state::{ScreenSource, SessionSetup};
 use crate::demo::cluster_recording;
-use crate::observe::cluster::{InSyncIn, LagCause};
+use crate::observe::cluster::{InSyncEstimate, LagCause};
 use crate::ops::recording::Recording;
 use crate::present::recording::{Fact, Recorded};
 use crate::present::replicas::facts::ClusterFacts;
@@ -38,7 +38,7 @@ fn will_cut(look: &ClusterFacts) -> u64 {
 fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
     let recording = recording();
     let looks = looks(&recording);
-    let out = |look: &&ClusterFacts| look.sums().out_of_sync;
+    let out = |look: &&ClusterFacts| look.totals().out_of_sync;
     let first_out = looks.iter().position(|look| out(look) > 0).unwrap();
     let last_out = looks.iter().rposition(|look| out(look) > 0).unwrap();
     assert!(first_out > 0, "it begins in sync");
@@ -54,13 +54,13 @@ fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
     // Held back by a throttle, it comes nearer, with an end time.
     let throttled = looks.iter().flat_map(|look| &look.rows).filter(|row| {
         row.causes.iter().any(|cause| matches!(cause, LagCause::Throttled { .. }))
-            && matches!(row.in_sync_in, InSyncIn::Seconds(_))
+            && matches!(row.in_sync_in, InSyncEstimate::Seconds(_))
     });
     assert!(throttled.count() > 10);
     let quorums = looks.iter().filter(|look| look.quorum.is_some()).count();
     assert!(quorums * 10 > looks.len() * 9);
     assert_eq!(looks[0].volumes.len(), 6, "two log dirs a broker");
-    assert!(looks.iter().any(|look| look.without_volumes() == [3]));
+    assert!(looks.iter().any(|look| look.brokers_without_volumes() == [3]));
 }
 
 #[test]
@@ -68,9 +68,9 @@ fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
 fn the_screen_shows_the_recorded_cluster_as_it_was_seen() {
     let recording = recording();
     let most = looks(&recording).into_iter().map(will_cut).max().unwrap();
-    let setup = Setup {
-        subject: ScreenSource::Recording,
-        host: recording.header.host.clone(),
+    let setup = SessionSetup {
+        source: ScreenSource::Recording,
+        host_name: recording.header.host.clone(),
         now: recording.header.at,
         ..setup()
     };
@@ -90,7 +90,7 @@ fn the_screen_shows_the_recorded_cluster_as_it_was_seen() {
     told.reverse();
     for Recorded { at, fact } in recording.facts {
         session.event(Event::Tick(at));
-        session.event(Recorded { at, fact }.replayed());
+        session.event(Recorded { at, fact }.into_event());
         let screen = session.screen(200, 50);
         while told.last().is_some_and(|next| screen.contains(next)) {
             told.pop();

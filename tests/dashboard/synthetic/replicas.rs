@@ -14,9 +14,9 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::replicas::state::table::ReplicaListScope;
 use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::{ScreenSource, Setup};
+use crate::dashboard::state::{ScreenSource, SessionSetup};
 use crate::disk::RealStorage;
-use crate::observe::cluster::{InSyncIn, LagCause, Quorum, ReplicaRow};
+use crate::observe::cluster::{InSyncEstimate, LagCause, Quorum, ReplicaRow};
 use crate::ops::recording::Recording;
 use crate::plan::{TruncationCause, TruncationForecast};
 use crate::present::facts::{BrokerFacts, BrokerRunState};
@@ -53,7 +53,7 @@ pub(super) fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
         records_per_s: Some(12_000.0),
         bytes_per_s: Some(4_500_000.0),
         leader_records_per_s: Some(12_000.0),
-        in_sync_in: InSyncIn::Now,
+        in_sync_in: InSyncEstimate::Now,
         causes: Vec::new(),
     }
 }
@@ -87,7 +87,7 @@ pub(super) fn facts() -> ClusterFacts {
             row.lag_ms = Some(100_000);
             row.bytes_per_s = Some(39_845_888.0);
             row.records_per_s = Some(121_000.0);
-            row.in_sync_in = InSyncIn::Seconds(11);
+            row.in_sync_in = InSyncEstimate::Seconds(11);
         }
         rows.push(row);
     }
@@ -100,7 +100,7 @@ pub(super) fn facts() -> ClusterFacts {
                 row.lag_bytes = Some(90_000 * 700);
                 row.lag_bytes_exact = false;
                 (row.lag_ms, row.lag_ms_exact) = (Some(95_000), false);
-                row.in_sync_in = InSyncIn::Never;
+                row.in_sync_in = InSyncEstimate::Never;
                 row.records_per_s = Some(0.0);
                 row.causes = vec![LagCause::Throttled { rate: 1_048_576 }, LagCause::StandsStill { seconds: 95 }];
             }
@@ -117,7 +117,7 @@ pub(super) fn facts() -> ClusterFacts {
                 (row.lag_ms, row.lag_ms_exact) = (None, false);
                 row.records_per_s = None;
                 row.bytes_per_s = None;
-                row.in_sync_in = InSyncIn::Unknown;
+                row.in_sync_in = InSyncEstimate::Unknown;
                 row.causes = vec![LagCause::BrokerGone];
             }
             _ => {}
@@ -167,7 +167,7 @@ pub(super) fn told() -> Session {
 fn sampled(facts: ClusterFacts) -> Session {
     let mut session = listed();
     session.type_keys("5");
-    session.event(Event::Cluster(Box::new(facts)));
+    session.event(Event::ClusterSampled(Box::new(facts)));
     session
 }
 
@@ -197,7 +197,7 @@ fn without_broker(mut facts: ClusterFacts, id: i32) -> ClusterFacts {
         (row.log_end, row.bytes) = (Some(Offset(1_500)), Some(1_500 << 10));
         if row.broker == id {
             (row.log_end, row.bytes, row.lag_records, row.lag_bytes) = (None, None, None, None);
-            (row.offline, row.in_sync_in) = (true, InSyncIn::Unknown);
+            (row.offline, row.in_sync_in) = (true, InSyncEstimate::Unknown);
             row.causes = vec![LagCause::BrokerGone];
         }
     }
@@ -211,7 +211,7 @@ fn lagging(mut facts: ClusterFacts, lag: impl Fn(i32) -> Option<u64>) -> Cluster
             row.isr = vec![1, 2];
             if row.broker == 3 {
                 (row.lag_records, row.lag_bytes) = (Some(records), Some(records << 10));
-                row.in_sync_in = InSyncIn::Unknown;
+                row.in_sync_in = InSyncEstimate::Unknown;
             }
         }
     }
@@ -220,9 +220,9 @@ fn lagging(mut facts: ClusterFacts, lag: impl Fn(i32) -> Option<u64>) -> Cluster
 
 /// Returns the place of the cursor and the replica under it.
 fn selected(session: &mut Session) -> (usize, String) {
-    session.state.refresh();
+    session.state.refresh_tables();
     let facts = session.state.world.cluster.facts.as_ref().unwrap();
-    let (place, index) = session.state.view.replicas.cursor(facts).unwrap();
+    let (place, index) = session.state.view.replicas.cursor_row_and_index(facts).unwrap();
     let row = &facts.rows[index];
     (place, format!("{} on {}", row.partition, row.broker))
 }
@@ -261,7 +261,7 @@ fn enter_lists_the_partitions_of_a_broker_and_esc_goes_back() {
     let mut session = told();
     session.type_keys("k\n");
     assert_eq!(selected(&mut session), (0, "clicks-3 on 2".to_owned()));
-    assert_eq!(session.state.view.replicas.order.len(), 5);
+    assert_eq!(session.state.view.replicas.row_order.len(), 5);
     keep("replicas-broker", &mut session);
     session.assert_readable("A restart or a new leader restarts the fetcher.");
     session.assert_readable("kafka-configs.sh --alter --delete-config.");
@@ -309,7 +309,7 @@ fn the_overview_says_who_is_behind_in_two_lines() {
     let lines = ["broker 3  catching up  lag  1.00 MiB", "2 under-replicated  "];
     assert_shows(&mut session, (80, 24), &lines);
     assert_shows(&mut session, (200, 50), &["3 this", "2/4", "in records"]);
-    session.event(Event::Cluster(Box::new(facts())));
+    session.event(Event::ClusterSampled(Box::new(facts())));
     keep("replicas-overview", &mut session);
     assert_shows(&mut session, (80, 24), &["broker 3  down", "broker 2  lagging"]);
 }
@@ -324,7 +324,7 @@ fn the_lag_of_a_broker_that_is_down_comes_from_evidence_or_is_unknown() {
 
     // The last answer was offset 1,000 in each of two partitions.
     let mut session = sampled(healthy(2));
-    session.event(Event::Cluster(Box::new(down())));
+    session.event(Event::ClusterSampled(Box::new(down())));
     assert!(words_of_line(&session.screen(120, 32), "3 this").contains("~1000 KiB ~1,000"));
     session.assert_readable("Broker 3's lag is estimated from its last answer.");
 
@@ -346,7 +346,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
     let mut session = sampled(healthy(1));
     session.type_keys("\n");
     assert_shows(&mut session, (200, 50), &["+4.29 MiB/s"]);
-    session.event(Event::Cluster(Box::new(without_broker(healthy(1), 3))));
+    session.event(Event::ClusterSampled(Box::new(without_broker(healthy(1), 3))));
     let row = words_of_line(&session.screen(200, 50), "› orders-0");
     assert!(row.contains("down") && !row.contains("/s"), "{row}");
 }
@@ -354,7 +354,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
 #[test]
 fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
     let mut session = sampled(without_broker(healthy(2), 3));
-    session.event(Event::Opened(Box::new(BrokerFacts {
+    session.event(Event::BrokerOpened(Box::new(BrokerFacts {
         broker_state: BrokerRunState::Running { pid: Some(812) },
         ..broker()
     })));
@@ -417,7 +417,7 @@ fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
 
     session.press(KeyCode::Esc);
     let at = session.state.now;
-    session.event(Event::Cluster(Box::new(ClusterFacts { at, ..healthy(2) })));
+    session.event(Event::ClusterSampled(Box::new(ClusterFacts { at, ..healthy(2) })));
     assert_shows(&mut session, (80, 24), &["live, just now", "2 partitions, all in sync."]);
 }
 
@@ -427,7 +427,7 @@ fn the_cluster_of_a_stopped_broker_is_sampled_on_request() {
     session.type_keys("2");
     session.take();
     session.type_keys("5r2");
-    assert_eq!(session.take_acts(), [Effect::AskCluster]);
+    assert_eq!(session.take_acts(), [Effect::PollCluster]);
 }
 
 #[test]
@@ -439,14 +439,14 @@ fn the_cursor_follows_a_replica_that_the_user_selected() {
     assert_eq!(selected(&mut session), (1, "clicks-3 on 2".to_owned()));
     let mut facts = facts();
     facts.rows.retain(|row| !(row.partition.topic == "clicks" && row.broker == 3));
-    session.event(Event::Cluster(Box::new(facts)));
+    session.event(Event::ClusterSampled(Box::new(facts)));
     assert_eq!(selected(&mut session), (0, "clicks-3 on 2".to_owned()));
     session.type_keys("/orders\n");
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
     session.press(KeyCode::Esc);
     session.type_keys("j:sort partition\n");
     assert_eq!(selected(&mut session).1, "orders-7 on 3");
-    assert_eq!(session.state.view.replicas.order.len(), 14);
+    assert_eq!(session.state.view.replicas.row_order.len(), 14);
 }
 
 #[test]
@@ -467,7 +467,7 @@ fn a_sample_does_not_drag_an_untouched_cursor_down_the_list() {
     session.type_keys("\n");
     assert_eq!(selected(&mut session), (0, "orders-150 on 3".to_owned()));
     let next = lagging(healthy(200), |partition| (partition == 7).then_some(9));
-    session.event(Event::Cluster(Box::new(next)));
+    session.event(Event::ClusterSampled(Box::new(next)));
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
 }
 
@@ -476,7 +476,7 @@ fn a_sample_does_not_change_the_subject_of_a_command_being_typed() {
     let mut session = sampled(lagging(healthy(9), |partition| (partition == 5).then_some(9)));
     session.type_keys("\n:");
     let next = lagging(healthy(9), |partition| (partition == 7).then_some(9));
-    session.event(Event::Cluster(Box::new(next)));
+    session.event(Event::ClusterSampled(Box::new(next)));
     assert_eq!(selected(&mut session).1, "orders-5 on 3");
 }
 
@@ -485,8 +485,8 @@ fn the_filter_finds_a_broker_only_by_that_word() {
     for (filter, rows) in [("broker 2", 5), ("!broker 2", 10), ("er", 3), ("3", 3)] {
         let mut session = told();
         session.type_keys(&format!("/{filter}\n"));
-        session.state.refresh();
-        assert_eq!(session.state.view.replicas.order.len(), rows, "{filter}");
+        session.state.refresh_tables();
+        assert_eq!(session.state.view.replicas.row_order.len(), rows, "{filter}");
     }
 }
 
@@ -504,19 +504,19 @@ fn estimate_in(row: &str) -> Option<i64> {
 fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     let recording = Recording::read(crate::demo::cluster_recording(), "the demo").unwrap();
     let samples = recording.facts.iter().filter_map(|recorded| match &recorded.fact {
-        Fact::Cluster(facts) => Some((recorded.at, facts.rows.iter().any(ReplicaRow::catches_up))),
+        Fact::Cluster(facts) => Some((recorded.at, facts.rows.iter().any(ReplicaRow::is_catching_up))),
         _ => None,
     });
     let catching_up: Vec<_> = samples.filter(|sample| sample.1).map(|sample| sample.0).collect();
     let begin = catching_up[0];
     let end = *catching_up.last().unwrap();
-    let setup = Setup { subject: ScreenSource::Recording, now: recording.header.at, ..setup() };
+    let setup = SessionSetup { source: ScreenSource::Recording, now: recording.header.at, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.type_keys("5");
     let mut estimates = Vec::new();
     for Recorded { at, fact } in recording.facts {
         session.event(Event::Tick(at));
-        session.event(Recorded { at, fact }.replayed());
+        session.event(Recorded { at, fact }.into_event());
         if !catching_up.contains(&at) {
             continue;
         }

@@ -29,7 +29,7 @@ pub(super) fn keep_at(name: &str, session: &mut Session, (width, height): (u16, 
 }
 
 fn job() -> WorkKind {
-    WorkKind::Apply { job: "20261130T140231-7f3a91c2".to_owned(), plan: HASH.to_owned() }
+    WorkKind::Apply { job: "20261130T140231-7f3a91c2".to_owned(), plan_hash: HASH.to_owned() }
 }
 
 #[test]
@@ -45,8 +45,11 @@ fn the_facts_of_the_broker_include_the_quorum() {
         "quorum: leader 2 in epoch 14 · voters 1, 2, 3 (controller.quorum.voters)",
         "formatted with metadata.version 26, group.version 1 (bootstrap.checkpoint)",
     ];
-    session.event(Event::Opened(Box::new(BrokerFacts { metadata: metadata.map(str::to_owned).to_vec(), ..broker() })));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(Event::BrokerOpened(Box::new(BrokerFacts {
+        metadata: metadata.map(str::to_owned).to_vec(),
+        ..broker()
+    })));
+    session.event(Event::LogDirsListed(listing(StopState::Unclean)));
     session.type_keys("2b");
     keep("recovery-quorum", &mut session);
     assert!(session.screen(200, 50).contains("leader 2 in epoch 14"));
@@ -55,7 +58,7 @@ fn the_facts_of_the_broker_include_the_quorum() {
 #[test]
 fn overview_of_a_clean_broker() {
     let mut session = listed();
-    session.event(Event::Listed(listing(StopState::Clean)));
+    session.event(Event::LogDirsListed(listing(StopState::Clean)));
     check(&mut session, plan_of_nothing());
     keep("overview-clean", &mut session);
 }
@@ -80,20 +83,20 @@ fn recovery_while_a_scan_runs() {
     }
     let [first, second] = dirs();
     let log = |log_dir: &std::path::PathBuf, name: &str, state, verdict| {
-        Event::Work(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
+        Event::WorkReported(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
     };
     session.event(log(&first, "payments-1", LogState::Scanning, None));
     session.event(log(&second, "clicks-0", LogState::Scanning, None));
     session.event(log(&first, "audit-0", LogState::Planned, Some(Verdict::Recover)));
     for base in [100, 1_100] {
-        session.event(Event::Work(JobEvent::Segment {
+        session.event(Event::WorkReported(JobEvent::Segment {
             log_dir: first.clone(),
             dir_name: "payments-1".to_owned(),
             base_offset: crate::terms::Offset(base),
             bytes: 64_000,
         }));
     }
-    session.event(Event::Work(JobEvent::Finding {
+    session.event(Event::WorkReported(JobEvent::Finding {
         log_dir: first.clone(),
         dir_name: Some("payments-1".to_owned()),
         finding: crc(),
@@ -112,7 +115,7 @@ fn recovery_while_a_job_runs() {
         (&first, "audit-0", LogState::Done),
         (&second, "clicks-0", LogState::Applying),
     ] {
-        session.event(Event::Work(JobEvent::Log {
+        session.event(Event::WorkReported(JobEvent::Log {
             log_dir: log_dir.clone(),
             dir_name: name.to_owned(),
             state,
@@ -127,8 +130,8 @@ fn recovery_while_a_job_runs() {
 fn recovery_that_is_done() {
     let mut session = with_plan(plan_of_cuts());
     session.event(Event::WorkStarted { kind: job(), at: NOW });
-    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
-    session.event(Event::Listed(listing(StopState::Clean)));
+    session.event(Event::WorkReported(JobEvent::Ended { outcome: JobOutcome::Done }));
+    session.event(Event::LogDirsListed(listing(StopState::Clean)));
     check(&mut session, plan_of_nothing());
     keep("overview-done", &mut session);
     session.type_keys("2");
@@ -139,7 +142,7 @@ fn recovery_that_is_done() {
 fn a_job_that_failed_is_told_of() {
     let mut session = with_plan(plan_of_cuts());
     session.event(Event::WorkStarted { kind: job(), at: NOW });
-    session.event(Event::Work(JobEvent::Ended {
+    session.event(Event::WorkReported(JobEvent::Ended {
         outcome: JobOutcome::Failed {
             cause: "cannot write /var/lib/kafka/data1/audit-0/00000000000000003100.index: no space left on device"
                 .to_owned(),
@@ -159,7 +162,7 @@ fn asked(plan: crate::plan::RecoveryPlan) -> Session {
 fn the_plans_that_can_be_taken_back() {
     let mut session = with_plan(plan());
     session.type_keys("2:undo\n");
-    session.event(Event::Kept(kept()));
+    session.event(Event::AppliedPlansListed(kept()));
     session.press(KeyCode::Down);
     session.press(KeyCode::Enter);
     keep("kept", &mut session);
@@ -187,7 +190,7 @@ fn the_question_before_the_end() {
 #[test]
 fn the_chooser() {
     let mut session = Session::new();
-    session.event(Event::Found(choices()));
+    session.event(Event::BrokersFound(choices()));
     keep("chooser", &mut session);
 }
 
@@ -197,8 +200,8 @@ fn a_live_broker() {
     let mut broker = broker();
     broker.broker_state = crate::present::facts::BrokerRunState::Running { pid: Some(812) };
     broker.supervisor = None;
-    session.event(Event::Opened(Box::new(broker)));
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(Event::BrokerOpened(Box::new(broker)));
+    session.event(Event::LogDirsListed(listing(StopState::Unclean)));
     keep_at("overview-live", &mut session, (80, 24));
     session.type_keys("x");
     keep_at("acts-live", &mut session, (80, 24));

@@ -6,7 +6,7 @@ use super::screen_state::{line_with, verdict};
 use super::screens::{keep, keep_at};
 use super::session::Session;
 use super::sizes;
-use crate::check::crash_loop::{OfflineReads, forecast_report};
+use crate::check::crash_loop::{OfflineReads, forecast_startup};
 use crate::check::verdict::Urgency;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
@@ -17,8 +17,8 @@ use crate::observe::startup::report::SourceReport;
 use crate::observe::supervisor::Supervision;
 use crate::observe::supervisor::systemd::UnitLimits;
 use crate::observe::{
-    CatchUp, DirReport, ProgressSource, RecoveryProgress, StartupAttempt, StartupHistory, StartupReport, TimeEstimate,
-    WorkReport,
+    DirReport, IsrCatchUp, ProgressSource, RecoveryProgress, RecoveryThreadReport, StartupAttempt, StartupHistory,
+    StartupReport, TimeEstimate,
 };
 use crate::plan::StopState;
 use crate::plan::preflight::{Problem, StartupEffect};
@@ -61,15 +61,17 @@ fn source(source: ProgressSource, ago: i64) -> SourceReport {
 
 /// The middle of loading: three partitions are done and three are being recovered.
 fn middle() -> StartupReport {
-    let work = |dir: usize, thread: usize, name: &str, base: i64, segments: (u64, u64), kib: (u64, u64)| WorkReport {
-        dir,
-        thread,
-        name: name.to_owned(),
-        base_offset: Offset(base),
-        segments_done: segments.0,
-        segments: Some(segments.1),
-        bytes_done: kib.0 * KIB,
-        bytes_total: Some(kib.1 * KIB),
+    let work = |dir: usize, thread: usize, name: &str, base: i64, segments: (u64, u64), kib: (u64, u64)| {
+        RecoveryThreadReport {
+            dir,
+            thread,
+            name: name.to_owned(),
+            base_offset: Offset(base),
+            segments_done: segments.0,
+            segments: Some(segments.1),
+            bytes_done: kib.0 * KIB,
+            bytes_total: Some(kib.1 * KIB),
+        }
     };
     StartupReport {
         at: NOW,
@@ -125,16 +127,16 @@ fn emptied() -> LoggedProblem {
 
 fn is_starting() -> Session {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(running())));
-    session.event(Event::Listed(listing(StopState::Unclean)));
-    session.event(Event::Boot(Box::new(middle())));
+    session.event(Event::BrokerOpened(Box::new(running())));
+    session.event(Event::LogDirsListed(listing(StopState::Unclean)));
+    session.event(Event::StartupSampled(Box::new(middle())));
     session.take();
     session
 }
 
 fn with(report: StartupReport) -> Session {
     let mut session = is_starting();
-    session.event(Event::Boot(Box::new(StartupReport { finished: Vec::new(), ..report })));
+    session.event(Event::StartupSampled(Box::new(StartupReport { finished: Vec::new(), ..report })));
     session.later(9_000);
     session
 }
@@ -157,7 +159,7 @@ fn recovery_of_a_startup_that_loses_records() {
     let mut session = with(StartupReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
     session.type_keys("2");
     keep("recovery-boot-loss", &mut session);
-    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::from_state(&session.state).urgency, Urgency::Danger);
     session.assert_readable("Kafka reported 1 data loss in this startup.");
     session.assert_readable("Kafka is recovering 9 partitions (55%");
     // The partition that lost records is first, with what happened to it.
@@ -170,7 +172,7 @@ fn recovery_of_a_startup_that_died() {
         cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed".to_owned(),
     };
     let mut session = with(StartupReport { phase: StartupPhase::Ended, end: Some(end), ..middle() });
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(Event::BrokerOpened(Box::new(broker())));
     session.type_keys("2");
     assert!(verdict(&session).contains("all log dirs"), "{}", verdict(&session));
 
@@ -178,7 +180,7 @@ fn recovery_of_a_startup_that_died() {
     begin_check(&mut session, vec![cause.dir(&dirs()[0])]);
     keep("recovery-boot-died", &mut session);
     assert!(verdict(&session).starts_with("DO NOT START: The last startup failed."), "{}", verdict(&session));
-    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::from_state(&session.state).urgency, Urgency::Danger);
 }
 
 /// The unit's timeout killed two earlier startups after 60 s.
@@ -210,7 +212,7 @@ fn killed_twice() -> StartupHistory {
 fn a_crash_loop_comes_before_all_else() {
     let mut session = with(StartupReport { history: Some(killed_twice()), ..middle() });
     keep("overview-crash-loop", &mut session);
-    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::from_state(&session.state).urgency, Urgency::Danger);
     assert!(session.screen(80, 24).contains("CRASH LOOP"));
     assert!(verdict(&session).contains("2 failed startups"), "{}", verdict(&session));
 }
@@ -220,7 +222,7 @@ fn a_startup_that_will_be_killed_shows_the_limit_to_raise() {
     let mut history = killed_twice();
     history.failed.clear();
     let mut session = with(StartupReport { history: Some(history), ..middle() });
-    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::from_state(&session.state).urgency, Urgency::Danger);
     session.assert_readable("will be killed at 14:02:51 by TimeoutStartSec=1 min of kafka.service");
     session.type_keys("2b");
     session.assert_readable("systemctl edit kafka.service: [Service] TimeoutStartSec=3min");
@@ -234,13 +236,13 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
     watched.take();
     watched.type_keys(":record /r/x.jsonl\n");
     let effects = watched.take_acts();
-    let [Effect::Record { file: Some(_), known }] = effects.as_slice() else { panic!("{effects:?}") };
+    let [Effect::ToggleRecording { file: Some(_), initial_facts }] = effects.as_slice() else { panic!("{effects:?}") };
     let mut again = Session::new();
-    for fact in known.clone() {
+    for fact in initial_facts.clone() {
         let line = serde_json::to_string(&fact).unwrap();
         let fact: Fact = serde_json::from_str(&line).unwrap();
         let at = watched.state.now;
-        again.event(Recorded { at, fact }.replayed());
+        again.event(Recorded { at, fact }.into_event());
     }
     again.event(Event::Tick(watched.state.now));
     again.later(9_000);
@@ -253,8 +255,8 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
 #[test]
 fn the_end_of_a_startup_lists_the_log_dirs_again() {
     let mut session = with(StartupReport { phase: StartupPhase::Ended, end: Some(StartupEnd::Up), ..middle() });
-    assert!(session.take_acts().contains(&Effect::List));
-    assert_eq!(HostVerdict::of(&session.state).label, "CHECKING");
+    assert!(session.take_acts().contains(&Effect::ListLogDirs));
+    assert_eq!(HostVerdict::from_state(&session.state).label, "CHECKING");
 }
 
 #[test]
@@ -262,12 +264,12 @@ fn a_report_moves_no_row_under_the_cursor() {
     let mut session = is_starting();
     session.type_keys("2jj");
     session.screen(120, 32);
-    let name = |session: &Session| session.state.selected_log().unwrap().dir_name.clone();
+    let name = |session: &Session| session.state.selected_partition_row().unwrap().dir_name.clone();
     let before = name(&session);
     let mut next = middle();
     next.finished = vec![(0, "payments-1".to_owned()), (1, "clicks-0".to_owned())];
     next.works.clear();
-    session.event(Event::Boot(Box::new(next)));
+    session.event(Event::StartupSampled(Box::new(next)));
     session.screen(120, 32);
     assert_eq!(name(&session), before);
 }
@@ -297,7 +299,7 @@ fn offline_is_advised_where_the_broker_waits_for_processors_and_not_for_its_disk
         });
         let mut report = StartupReport { progress, ..middle() };
         report.dirs[0].progress = progress;
-        forecast_report(&report, &StartupHistory::default(), OfflineReads::default()).advice.unwrap()
+        forecast_startup(&report, &StartupHistory::default(), OfflineReads::default()).advice.unwrap()
     };
     let text = advice(true);
     assert!(text.contains("is faster: it takes about 11 min"), "{text}");
@@ -313,7 +315,7 @@ fn a_broker_that_is_up_is_catching_up_until_it_is_in_sync() {
         phase: StartupPhase::Ended,
         end: Some(StartupEnd::Up),
         works: Vec::new(),
-        catch_up: Some(CatchUp {
+        catch_up: Some(IsrCatchUp {
             fenced: Some(false),
             partitions: 9,
             not_in_sync,
@@ -327,8 +329,8 @@ fn a_broker_that_is_up_is_catching_up_until_it_is_in_sync() {
     assert!(session.screen(80, 24).contains("CATCHING UP"));
     session.type_keys("2");
     session.assert_readable("4 of 9 partitions not in sync yet");
-    session.event(Event::Boot(Box::new(up(0))));
-    assert_eq!(HostVerdict::of(&session.state).label, "CHECKING");
+    session.event(Event::StartupSampled(Box::new(up(0))));
+    assert_eq!(HostVerdict::from_state(&session.state).label, "CHECKING");
 }
 
 #[test]
@@ -355,7 +357,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
         for (work, kib) in report.works.iter_mut().zip([10, 5, 1]) {
             work.bytes_done += u64::from(second) * kib * KIB;
         }
-        session.event(Event::Boot(Box::new(report)));
+        session.event(Event::StartupSampled(Box::new(report)));
     }
     session.type_keys("2");
     for (width, height) in [(80, 24), (120, 32), (200, 50)] {
@@ -371,7 +373,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
 
     let mut report = session.state.world.startup.as_ref().unwrap().report.clone();
     report.progress = None;
-    session.event(Event::Boot(Box::new(report)));
+    session.event(Event::StartupSampled(Box::new(report)));
     // payments-1 has the most bytes left, but orders-2 reads its last 31 KiB at 1 KiB/s.
     let screen = session.screen(120, 32);
     assert!(screen.contains("Slowest: orders-2, 31 s left"), "{screen}");
@@ -380,10 +382,10 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
 #[test]
 fn a_finished_startup_keeps_its_summary_and_nothing_waits() {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(running())));
-    session.event(Event::Listed(with_metadata_log()));
-    session.event(Event::Boot(Box::new(middle())));
-    session.event(Event::Boot(Box::new(StartupReport {
+    session.event(Event::BrokerOpened(Box::new(running())));
+    session.event(Event::LogDirsListed(with_metadata_log()));
+    session.event(Event::StartupSampled(Box::new(middle())));
+    session.event(Event::StartupSampled(Box::new(StartupReport {
         at: Timestamp(NOW.0 + 50_000),
         phase: StartupPhase::Ended,
         end: Some(StartupEnd::Up),

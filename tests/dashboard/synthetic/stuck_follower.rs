@@ -1,7 +1,7 @@
 //! The verdict on a follower whose lag does not shrink.
 
 use crate::dashboard::event::Event;
-use crate::observe::cluster::{InSyncIn, LagCause};
+use crate::observe::cluster::{InSyncEstimate, LagCause};
 use crate::terms::Timestamp;
 
 use super::fixtures::NOW;
@@ -23,9 +23,9 @@ fn verdict_after(seconds: u32, causes: &[LagCause]) -> String {
         facts.rows.truncate(3);
         let row = &mut facts.rows[2];
         row.lag_records = Some(90_000 + u64::from(second) * 1000);
-        row.in_sync_in = InSyncIn::Never;
+        row.in_sync_in = InSyncEstimate::Never;
         row.causes = causes.to_vec();
-        session.event(Event::Cluster(Box::new(facts)));
+        session.event(Event::ClusterSampled(Box::new(facts)));
     }
     verdict(&session)
 }

@@ -18,10 +18,10 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::view::Pending;
+use crate::dashboard::state::view::PendingAction;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
-use crate::dashboard::state::{ScreenSource, Setup};
+use crate::dashboard::state::{ScreenSource, SessionSetup};
 use crate::dashboard::verdict::HostVerdict;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
@@ -62,11 +62,11 @@ fn scan_with(partition: &str, finding: Finding) -> RecoveryPlan {
 
 fn find(session: &mut Session, partition: &str, finding: Finding) {
     let [log_dir, _] = dirs();
-    session.event(Event::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
+    session.event(Event::WorkReported(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
 }
 
 fn open(session: &mut Session, broker_state: BrokerRunState) {
-    session.event(Event::Opened(Box::new(BrokerFacts { broker_state, ..broker() })));
+    session.event(Event::BrokerOpened(Box::new(BrokerFacts { broker_state, ..broker() })));
 }
 
 pub(super) fn running() -> Session {
@@ -93,7 +93,7 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
         let name = TopicPartition::new("orders", number);
         sample.metadata.partitions.insert(name, partition);
     }
-    session.event(Event::Cluster(Box::new(ClusterFacts {
+    session.event(Event::ClusterSampled(Box::new(ClusterFacts {
         at: NOW,
         took_ms: 1,
         requests: 1,
@@ -102,7 +102,7 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
         is_partial: false,
         node_id: Some(3),
         brokers: alive.iter().map(|id| (*id, None)).collect(),
-        rows: ReplicaMeter::default().take(&sample),
+        rows: ReplicaMeter::default().add_sample(&sample),
         forecasts: BTreeMap::new(),
         quorum: None,
         features: BTreeMap::new(),
@@ -112,11 +112,11 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
 
 fn apply(session: &mut Session, plan: RecoveryPlan, outcome: JobOutcome) {
     session.event(super::fixtures::planned(plan));
-    let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
+    let kind = WorkKind::Apply { job: "job-1".to_owned(), plan_hash: HASH.to_owned() };
     session.event(Event::WorkStarted { kind, at: NOW });
     assert_label(session, "DO NOT START");
     session.take();
-    session.event(Event::Work(JobEvent::Ended { outcome }));
+    session.event(Event::WorkReported(JobEvent::Ended { outcome }));
 }
 
 fn log_lines(session: &mut Session) -> Vec<String> {
@@ -134,7 +134,7 @@ fn an_automatic_recheck_keeps_the_verdict_and_says_so() {
         session.event(Event::RecheckDue);
         begin_check(&mut session, Vec::new());
         assert_label(&session, label);
-        assert!(HostVerdict::of(&session.state).reason().contains("Still checking"));
+        assert!(HostVerdict::from_state(&session.state).full_reason().contains("Still checking"));
         end_check(&mut session, plan_of_nothing());
         assert_label(&session, "SAFE TO START");
     }
@@ -151,7 +151,7 @@ fn a_kept_ban_ends_when_its_rule_passes() {
         session.event(Event::RecheckDue);
         begin_check(&mut session, remaining);
         assert_label(&session, if is_kept { "DO NOT START" } else { "CHECKING" });
-        assert_eq!(HostVerdict::of(&session.state).step == "Enlarge the volume.", is_kept);
+        assert_eq!(HostVerdict::from_state(&session.state).step_text == "Enlarge the volume.", is_kept);
     }
 }
 
@@ -247,7 +247,7 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
     let mut dirs = listing(StopState::Unclean);
     dirs[0].findings.push(finding("As the rules word it."));
     let mut session = scanning();
-    session.event(Event::Listed(dirs));
+    session.event(Event::LogDirsListed(dirs));
     let mut plan = plan_of_nothing();
     plan.log_dirs[0].findings = vec![finding("As the scan words it.")];
     end_check(&mut session, plan);
@@ -262,7 +262,7 @@ fn a_plan_beside_the_check_does_not_end_it() {
         plan: Arc::new(plan_of_indexes()),
         hash: HASH.to_owned(),
         request: Request::Recover(RecoverRequest { partitions, ..RecoverRequest::default() }),
-        unstored: None,
+        why_not_stored: None,
         at: NOW,
     });
     session.event(Event::PlanCancelled);
@@ -298,12 +298,12 @@ fn quitting_during_the_check_asks_nothing() {
 fn an_applied_plan_is_checked_again_before_the_all_clear() {
     let mut session = checked(plan_of_cuts());
     apply(&mut session, plan_of_cuts(), JobOutcome::Done);
-    assert!(session.take_acts().contains(&Effect::List));
+    assert!(session.take_acts().contains(&Effect::ListLogDirs));
     assert_label(&session, "CHECKING");
     let notice = session.state.view.notice.clone().unwrap().text;
     assert!(notice.starts_with("Recovered "), "{notice}");
     assert!(notice.ends_with("Press U to undo."), "{notice}");
-    session.event(Event::Listed(listing(StopState::Clean)));
+    session.event(Event::LogDirsListed(listing(StopState::Clean)));
     begin_check(&mut session, Vec::new());
     assert_label(&session, "CHECKING");
     end_check(&mut session, plan_of_nothing());
@@ -331,9 +331,9 @@ fn a_killed_undo_outlasts_the_check() {
     begin_check(&mut session, vec![Problem { kind: ProblemKind::UnfinishedJob, ..unfinished.next(step) }]);
     session.event(Event::JobKilled(KilledJob {
         job: "job-1".to_owned(),
-        act: Some(PlanKind::Recover),
+        plan_kind: Some(PlanKind::Recover),
         undoes: Some(HASH.to_owned()),
-        at: NOW,
+        noticed_at: NOW,
     }));
     assert_label(&session, "DO NOT START");
     end_check(&mut session, plan_of_indexes());
@@ -510,23 +510,23 @@ fn the_cluster_is_logged_only_when_it_changes() {
 fn a_broker_is_not_healthy_before_its_volumes_are_projected() {
     let mut session = running();
     diagnose(&mut session, HEALTH_SOURCES);
-    session.event(Event::ProjectionBegun);
+    session.event(Event::WalkBegun);
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
     assert!(verdict(&session).starts_with("CHECKING"));
-    session.event(Event::Pressures(Vec::new()));
+    session.event(Event::WalkEnded(Vec::new()));
     assert!(verdict(&session).starts_with("HEALTHY"));
 }
 
-fn listed_with(setup: Setup, stop: StopState) -> Session {
+fn listed_with(setup: SessionSetup, stop: StopState) -> Session {
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     open(&mut session, BrokerRunState::Down);
-    session.event(Event::Listed(listing(stop)));
+    session.event(Event::LogDirsListed(listing(stop)));
     session
 }
 
 #[test]
 fn a_recording_is_judged_by_its_findings_and_is_never_safe_to_start() {
-    let mut session = listed_with(Setup { subject: ScreenSource::Recording, ..setup() }, StopState::Unclean);
+    let mut session = listed_with(SessionSetup { source: ScreenSource::Recording, ..setup() }, StopState::Unclean);
     assert_eq!(verdict(&session), "START WITH CARE: A recording holds no complete check of the host.");
     find(&mut session, "payments-1", crc());
     assert_label(&session, "DO NOT START");
@@ -536,7 +536,8 @@ fn a_recording_is_judged_by_its_findings_and_is_never_safe_to_start() {
 
 #[test]
 fn a_read_only_check_keeps_the_damage_that_a_verify_found() {
-    let mut session = listed_with(Setup { forbidden: Some("--read-only".to_owned()), ..setup() }, StopState::Clean);
+    let mut session =
+        listed_with(SessionSetup { read_only_reason: Some("--read-only".to_owned()), ..setup() }, StopState::Clean);
     let mut corrupt = crc();
     let damage = r#"{"first_offset":10,"last_offset":19,"resume_offset":20,"survives_startup":true}"#;
     corrupt.damage = Some(serde_json::from_str(damage).unwrap());
@@ -568,10 +569,10 @@ fn a_full_volume_without_a_cleanup_shows_its_step_and_plans_no_recovery() {
         session.type_keys(during_check);
         end_check(&mut session, plan_of_nothing());
         session.type_keys(after_check);
-        assert_eq!(session.state.view.pending, Pending::Nothing, "{during_check:?}");
+        assert_eq!(session.state.view.pending, PendingAction::Nothing, "{during_check:?}");
         let shown = &session.state.view.overlays[..];
         assert!(
-            matches!(shown, [Overlay::Lines { lines, .. }] if lines.concat().contains("Enlarge the volume.")),
+            matches!(shown, [Overlay::Text { lines, .. }] if lines.concat().contains("Enlarge the volume.")),
             "{shown:?}"
         );
     }

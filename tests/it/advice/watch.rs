@@ -242,7 +242,7 @@ fn a_signal_that_ends_a_hang_is_not_the_cause() {
     let signal = "[2026-12-26 07:10:00,000] INFO Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)\n";
     let text = damaged("4.4.0-broker-only-snapshot-empty") + signal;
     let mut boots = LoggedStartups::default();
-    ServerLogReader::new().feed(text.as_bytes(), |event| boots.take(event));
+    ServerLogReader::new().feed(text.as_bytes(), |event| boots.add_event(event));
     let end = &boots.last().unwrap().end;
     assert!(matches!(end, Some(StartupEnd::Died { cause }) if cause.contains("hangs")), "{end:?}");
 }

@@ -53,7 +53,7 @@ fn literal_codes() -> BTreeSet<String> {
         ("", r#"\b(?:code: |Diagnosis::new\(\s*|MirrorFinding::\w+\(\s*)"([a-z_]+)""#),
         ("ops/diagnosis/outage.rs", r#"const \w+: &str = "([a-z_]+)""#),
         ("check/health/diagnosis.rs", r#"const \w+: &str = "([a-z_]+)""#),
-        ("cli", r#"\.broker_finding\("([a-z_]+)""#),
+        ("cli", r#"\.write_broker_finding\("([a-z_]+)""#),
         ("cli/command/dump", r#"\.finding\(\s*"([a-z_]+)""#),
         ("present/startup/outcome.rs", r#"=> "([a-z_]+)","#),
         ("present/startup/progress.rs", r#"\w\(\s*"([a-z_]+)","#),

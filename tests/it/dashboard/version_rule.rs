@@ -9,7 +9,7 @@ use krescue::engine::PlanStore;
 use krescue::plan::HandOver;
 use krescue::terms::{KafkaVersion, Timestamp};
 use krescue::testing::dashboard::{
-    Appearance, Charset, Event, Request, Root, ScreenSource, Setup, State, Theme, handle,
+    Appearance, Charset, Event, Request, ScreenRoot, ScreenSource, SessionSetup, State, Theme, handle,
 };
 use krescue::testing::present::facts::{BrokerFacts, BrokerRunState};
 use ratatui::buffer::{Buffer, Cell};
@@ -99,13 +99,13 @@ const UNKNOWN_VERSION: &str = "the version is unknown";
 
 /// Returns a session in write mode, over a stopped broker whose version is a guess.
 fn without_version() -> State {
-    let mut state = State::new(Setup {
-        host: "kafka-07".to_owned(),
+    let mut state = State::new(SessionSetup {
+        host_name: "kafka-07".to_owned(),
         zone: jiff::tz::TimeZone::UTC,
-        forbidden: None,
-        armed: true,
+        read_only_reason: None,
+        starts_in_write_mode: true,
         now: NOW,
-        subject: ScreenSource::Host,
+        source: ScreenSource::Host,
     });
     let broker = BrokerFacts {
         node_id: Some(3),
@@ -121,7 +121,7 @@ fn without_version() -> State {
         act_refused: Some(UNKNOWN_VERSION.to_owned()),
         at: NOW,
     };
-    handle(&mut state, Event::Opened(Box::new(broker)));
+    handle(&mut state, Event::BrokerOpened(Box::new(broker)));
     state
 }
 
@@ -133,12 +133,16 @@ fn is_refused_in_dashboard(tree: &Tree, hash: &str) -> bool {
         plan: Arc::new(stored.plan),
         hash: stored.hash,
         request: Request::recovery(HandOver::Verify),
-        unstored: None,
+        why_not_stored: None,
         at: NOW,
     };
     handle(&mut state, planned);
 
-    let mut root = Root::new(Appearance { theme: Theme::built_in(false), charset: Charset::Unicode, log_times: false });
+    let mut root = ScreenRoot::new(Appearance {
+        theme: Theme::built_in(false),
+        charset: Charset::Unicode,
+        shows_event_times: false,
+    });
     for key in ":plan\na".chars() {
         let code = if key == '\n' { KeyCode::Enter } else { KeyCode::Char(key) };
         let action = root.on_key(&state, code.into());
@@ -146,7 +150,7 @@ fn is_refused_in_dashboard(tree: &Tree, hash: &str) -> bool {
     }
     let area = Rect::new(0, 0, 120, 32);
     let mut buffer = Buffer::empty(area);
-    state.refresh();
+    state.refresh_tables();
     root.render(&state, area, &mut buffer);
     let screen: String = buffer.content.iter().map(Cell::symbol).collect();
 

@@ -156,7 +156,7 @@ fn the_recorded_startup_is_complete() {
     assert!(progress.bytes_total > 3_000_000_000);
     assert_eq!(progress.bytes_done, progress.bytes_total);
     let loaded: usize = looks.iter().map(|look| look.finished.len()).sum();
-    assert_eq!(loaded as u64, last.logs().1);
+    assert_eq!(loaded as u64, last.partitions_done_and_total().1);
 }
 
 /// Reruns the calling test without the privilege to mount, even for root, and waits for it. Returns true in that rerun.

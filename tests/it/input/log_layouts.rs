@@ -217,8 +217,8 @@ fn a_json_line_that_cannot_be_read_is_counted() {
     let whole = r#"{"@timestamp":"2026-01-01T00:00:00Z","level":"INFO","message":"hello"}"#;
     let mut reader = ServerLogReader::new();
     reader.feed(format!("{whole}\n{{\"other\":1}}\n").as_bytes(), |_| {});
-    assert_eq!(reader.cut_lines(), 0);
+    assert_eq!(reader.partly_parsed_count(), 0);
     let broken = format!("{}\n{}\n", &whole[..20], whole.replace(',', ";"));
     reader.feed(broken.as_bytes(), |_| {});
-    assert_eq!(reader.cut_lines(), 2);
+    assert_eq!(reader.partly_parsed_count(), 2);
 }

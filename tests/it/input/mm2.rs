@@ -181,7 +181,7 @@ proptest! {
 
 #[test]
 fn a_connector_that_does_not_run_is_reported_with_its_line() {
-    let halted = |text: &str| ConnectFile::parse(text).unwrap().unwrap().halted;
+    let halted = |text: &str| ConnectFile::parse(text).unwrap().unwrap().halted_connectors;
     assert_eq!(halted(V1BETA2), []);
     let stopped = V1BETA2.replace("sourceConnector:", "sourceConnector:\n      state: stopped");
     assert_eq!(halted(&stopped), [(18, "stopped".to_owned())]);

@@ -29,14 +29,14 @@ fn events(bytes: &[u8], piece: usize) -> Vec<TimedEvent> {
         reader.feed(piece, |event| events.push(event));
     }
     reader.finish(|event| events.push(event));
-    assert!(!reader.is_foreign());
+    assert!(!reader.has_only_unparsed_lines());
     events
 }
 
 fn boot(bytes: &[u8]) -> LoggedStartup {
     let mut boots = LoggedStartups::default();
     for event in events(bytes, 4096) {
-        boots.take(event);
+        boots.add_event(event);
     }
     assert_eq!(boots.all().len(), 1);
     boots.last().unwrap().clone()
@@ -147,9 +147,9 @@ fn successful_startups_report_their_data_loss() {
             let expected = losses.get(what).copied().unwrap_or(0);
             assert_eq!(lost, expected, "{name}: {:?}", boot.losses().collect::<Vec<_>>());
         }
-        let (done, all) = boot.logs();
+        let (done, all) = boot.partitions_done_and_total();
         assert_eq!(done, all, "{name}");
-        assert!(boot.working.is_empty(), "{name}");
+        assert!(boot.recovering.is_empty(), "{name}");
     }
 }
 
@@ -193,8 +193,8 @@ fn a_signal_during_recovery_ends_the_startup() {
         let boot = boot(&logs()[&format!("{version}-sigterm-during-recovery.log")]);
         let signal = "SIGTERM".to_owned();
         assert_eq!(boot.end, Some(StartupEnd::Stopped { signal }));
-        assert_eq!(boot.logs(), (0, 4));
-        assert_eq!(boot.working.len(), 1, "one thread was in the middle of a log");
+        assert_eq!(boot.partitions_done_and_total(), (0, 4));
+        assert_eq!(boot.recovering.len(), 1, "one thread was in the middle of a log");
     }
 }
 
@@ -206,8 +206,8 @@ fn interrupted_startups_are_counted() {
     let mut reader = ServerLogReader::new();
     for bytes in [half, half, once] {
         // A killed process leaves its last line unterminated.
-        reader.feed(bytes, |event| boots.take(event));
-        reader.feed(b"\n", |event| boots.take(event));
+        reader.feed(bytes, |event| boots.add_event(event));
+        reader.feed(b"\n", |event| boots.add_event(event));
     }
     let ends: Vec<_> = boots.all().iter().map(|boot| boot.end.clone()).collect();
     assert_eq!(ends, [Some(StartupEnd::Killed), Some(StartupEnd::Killed), Some(StartupEnd::Up)]);
@@ -224,8 +224,8 @@ fn unrelated_output_and_endless_lines_are_not_a_startup() {
     reader.feed(b"\nApr  1 00:00:00 host sshd[1]: Accepted publickey\n", |_| told += 1);
     reader.finish(|_| told += 1);
     assert_eq!(told, 0);
-    assert!(reader.is_foreign());
-    assert!(reader.cut_lines() >= 1);
+    assert!(reader.has_only_unparsed_lines());
+    assert!(reader.partly_parsed_count() >= 1);
 }
 
 #[test]
@@ -236,9 +236,9 @@ fn fatal_errors_minutes_apart_belong_to_two_processes() {
         let line = format!(
             "2026-12-30T{time}.127201755Z LogDirFailureHandler ERROR Shutdown broker because all log dirs in /k have failed\n"
         );
-        reader.feed(line.as_bytes(), |event| boots.take(event));
+        reader.feed(line.as_bytes(), |event| boots.add_event(event));
     }
-    reader.finish(|event| boots.take(event));
+    reader.finish(|event| boots.add_event(event));
     assert_eq!(boots.all().len(), 2);
 }
 
@@ -249,6 +249,6 @@ fn a_new_replica_is_an_empty_copy_only_after_a_log_dir_has_failed() {
     for (name, added) in [("4.4.0-stray-topic-id.log", 0), ("3.9.1-offline-recovery-point.log", 1)] {
         let log = logs()[name].as_slice();
         let after = boot(&[log, created.as_slice()].concat());
-        assert_eq!(after.troubles.len(), boot(log).troubles.len() + added, "{name}");
+        assert_eq!(after.problems.len(), boot(log).problems.len() + added, "{name}");
     }
 }

@@ -169,15 +169,15 @@ fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
 #[test]
 fn the_dashboard_has_exactly_the_listed_commands() {
     use krescue::testing::dashboard::complete;
-    use krescue::testing::dashboard::{ScreenSource, Setup, State};
+    use krescue::testing::dashboard::{ScreenSource, SessionSetup, State};
 
-    let state = State::new(Setup {
-        host: "kafka-01".to_owned(),
+    let state = State::new(SessionSetup {
+        host_name: "kafka-01".to_owned(),
         zone: jiff::tz::TimeZone::UTC,
-        forbidden: None,
-        armed: false,
+        read_only_reason: None,
+        starts_in_write_mode: false,
         now: krescue::terms::Timestamp(0),
-        subject: ScreenSource::Host,
+        source: ScreenSource::Host,
     });
     let offered = complete("", &state);
     let offered: BTreeSet<&str> = offered.iter().map(String::as_str).collect();

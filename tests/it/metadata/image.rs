@@ -8,7 +8,8 @@ use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::read_node_files;
 use krescue::testing::format::properties::Properties;
 use krescue::testing::metadata::{
-    ConfigLevels, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig, MetadataImage, fold_dir,
+    ConfigLevels, ConfigSource, FoldAnomaly, FoldedMetadata, IncrementalFold, LogConfig, MetadataImage,
+    fold_metadata_dir,
 };
 use serde_json::Value;
 use test_support::config_text::{as_text, source_number};
@@ -36,9 +37,9 @@ fn nodes() -> Vec<Node> {
         .collect()
 }
 
-fn fold(dir: &Files, limit: Option<i64>) -> FoldedDir {
+fn fold(dir: &Files, limit: Option<i64>) -> FoldedMetadata {
     let names: Vec<_> = dir.keys().cloned().collect();
-    fold_dir(&names, limit.map(Offset), |name, position, count| {
+    fold_metadata_dir(&names, limit.map(Offset), |name, position, count| {
         let bytes = &dir[name][usize::try_from(position).unwrap()..];
         Ok::<_, ()>(bytes[..count.min(bytes.len())].to_vec())
     })
@@ -50,8 +51,8 @@ fn fold(dir: &Files, limit: Option<i64>) -> FoldedDir {
 fn image_when_told(node: &Node) -> MetadataImage {
     let high_watermark = node.told["quorum"]["highWatermark"].as_i64().unwrap();
     let folded = fold(&node.dir, Some(high_watermark));
-    assert_eq!(folded.findings, [], "{}", node.name);
-    assert_eq!(folded.given_up, [], "{}", node.name);
+    assert_eq!(folded.anomalies, [], "{}", node.name);
+    assert_eq!(folded.damaged_files, [], "{}", node.name);
     folded.image
 }
 
@@ -66,7 +67,7 @@ fn incremental_replay_of_a_growing_log_equals_a_full_replay() {
         let newest = names.iter().filter(|name| is_segment(name)).max();
         let newest = newest.unwrap();
         let whole = node.dir[newest].len();
-        let mut followed = FollowedDir::default();
+        let mut followed = IncrementalFold::default();
         let mut read_bytes = 0;
         // The log is cut at arbitrary bytes, also inside a batch. The last step adds nothing.
         for part in [1, 3, 4, 9, 10, 10] {
@@ -120,7 +121,7 @@ fn features_and_log_dirs_match_the_broker() {
         let image = image_when_told(&node);
         for feature in node.told["features"].as_array().unwrap() {
             let level = feature[1].as_i64().unwrap();
-            let found = image.feature(feature[0].as_str().unwrap());
+            let found = image.feature_level(feature[0].as_str().unwrap());
             assert_eq!(found.map(i64::from), Some(level), "{} {feature}", node.name);
         }
         let told = node.told["directory_ids"].as_object().unwrap();
@@ -218,7 +219,7 @@ fn a_damaged_snapshot_falls_back_to_an_older_one() {
         bytes[100] ^= 1;
         let damaged = fold(&dir, None);
         assert_eq!(damaged.image, whole.image);
-        assert_eq!(damaged.given_up[0].0, newest);
+        assert_eq!(damaged.damaged_files[0].0, newest);
         let bytes = dir.get_mut(&newest).unwrap();
         bytes[100] ^= 1;
         bytes.truncate(bytes.len() - 1);
@@ -235,7 +236,7 @@ fn a_log_that_starts_after_the_snapshot_is_a_gap_and_one_of_an_older_epoch_is_ig
     bytes.drain(..first_batch(&bytes));
     dir.retain(|name, _| !name.ends_with(".checkpoint"));
     dir.insert("00000000000000000001.log".to_owned(), bytes);
-    assert!(matches!(fold(&dir, None).findings[0], FoldFinding::Gap { .. }));
+    assert!(matches!(fold(&dir, None).anomalies[0], FoldAnomaly::Gap { .. }));
 
     let mut dir = node.dir.clone();
     let snapshot = dir
@@ -249,7 +250,7 @@ fn a_log_that_starts_after_the_snapshot_is_a_gap_and_one_of_an_older_epoch_is_ig
 
 const LOG: &str = "00000000000000000000.log";
 
-fn fold_log(bytes: &[u8]) -> FoldedDir {
+fn fold_log(bytes: &[u8]) -> FoldedMetadata {
     fold(&Files::from([(LOG.to_owned(), bytes.to_vec())]), None)
 }
 
@@ -263,12 +264,12 @@ fn a_torn_log_ends_at_its_last_complete_batch_and_corruption_is_reported() {
         for more in [5, 30, 65] {
             let torn = fold_log(&bytes[..middle + more]);
             assert_eq!(torn.image, before);
-            assert_eq!(torn.given_up, []);
+            assert_eq!(torn.damaged_files, []);
         }
         bytes[middle + 65] ^= 1;
         let corrupt = fold_log(&bytes);
         assert_eq!(corrupt.image, before);
-        assert_eq!(corrupt.given_up[0].0, LOG);
+        assert_eq!(corrupt.damaged_files[0].0, LOG);
     }
 }
 
@@ -289,8 +290,8 @@ fn a_record_of_a_newer_kafka_is_skipped_and_reported() {
         bytes[batch.start + 17..batch.start + 21].copy_from_slice(&crc.to_be_bytes());
         let folded = fold_log(&bytes);
         assert_eq!(folded.image, fold_log(&whole).image);
-        let [finding @ FoldFinding::UnknownRecord { .. }] = folded.findings.as_slice() else {
-            panic!("{:?}", folded.findings)
+        let [finding @ FoldAnomaly::UnknownRecord { .. }] = folded.anomalies.as_slice() else {
+            panic!("{:?}", folded.anomalies)
         };
         assert!(finding.to_string().contains("may be missing"));
     }

@@ -8,10 +8,11 @@ use krescue::testing::format::mirror_record::OffsetSync;
 use krescue::testing::format::properties::Properties;
 use krescue::testing::mirror::{
     AclFact, Acls, CheckpointFact, CommitFact, ConfigValue, CopyFact, CopyProducer, ExcessFact, Flow, FlowConfigOrigin,
-    FlowName, FlowState, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, LintReport,
+    FlowName, FlowState, FoldedRecords, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, LintReport,
     LiveFacts, MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, MirrorProperties, PositionFact,
-    PositionNote, PositionSource, ReplicationPolicy, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated,
-    TranslationReason, checklist, failover_positions, flow_status, flows_of_file, lint, translate, translations,
+    PositionNote, PositionSource, ReplicationPolicy, SyncThinning, SyncTranslation, SyncsFacts, TopicMetadata,
+    TransactionalIds, TranslationReason, failover_positions, flow_status, flows_of_file, lint, promotion_checklist,
+    translate, translate_commits,
 };
 
 const NEW: KafkaVersion = KafkaVersion::new(4, 3, 1);
@@ -41,13 +42,13 @@ fn log((start, end): (i64, i64)) -> MirrorLogFacts {
     }
 }
 
-fn holding(topic: InternalTopic, folded: Folded) -> MirrorLogFacts {
-    let mut content = InternalTopicContent::new(topic, Thinning::default());
+fn holding(topic: InternalTopic, folded: FoldedRecords) -> MirrorLogFacts {
+    let mut content = InternalTopicContent::new(topic, SyncThinning::default());
     content.folded = folded;
     MirrorLogFacts { content: Some(content), ..log((0, 1)) }
 }
 
-fn syncs(pairs: &[(i64, i64)], thinning: Thinning) -> MirrorLogFacts {
+fn syncs(pairs: &[(i64, i64)], thinning: SyncThinning) -> MirrorLogFacts {
     let mut syncs = SyncsFacts::new(thinning);
     for (at, (upstream, downstream)) in (0..).zip(pairs) {
         let sync =
@@ -55,16 +56,16 @@ fn syncs(pairs: &[(i64, i64)], thinning: Thinning) -> MirrorLogFacts {
         let record = InternalRecord { offset: Offset(at), timestamp: Timestamp(at), key: &[], value: None };
         syncs.push(TOPIC, 0, Some(sync), &record);
     }
-    holding(InternalTopic::OffsetSyncs, Folded::OffsetSyncs(syncs))
+    holding(InternalTopic::OffsetSyncs, FoldedRecords::OffsetSyncs(syncs))
 }
 
 /// Returns both clusters with the offsets of the topic and of its copy, MirrorMaker 2's position and its offset syncs.
 fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(i64, i64)]) -> MirrorFacts {
     let mut source = MirrorClusterFacts::default();
-    source.put(TOPIC, 0, log(from));
-    source.put("mm2-offset-syncs.secondary.internal", 0, syncs(pairs, Thinning::default()));
+    source.add_replica(TOPIC, 0, log(from));
+    source.add_replica("mm2-offset-syncs.secondary.internal", 0, syncs(pairs, SyncThinning::default()));
     let mut target = MirrorClusterFacts::default();
-    target.put(REMOTE, 0, log(to));
+    target.add_replica(REMOTE, 0, log(to));
     if let Some(position) = position {
         let fact = PositionFact {
             connector: "MirrorSourceConnector".to_owned(),
@@ -72,9 +73,9 @@ fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(
             timestamp: Timestamp(0),
         };
         let topics = BTreeMap::from([(TOPIC.to_owned(), BTreeMap::from([(0, fact)]))]);
-        let positions = Folded::Positions(BTreeMap::from([("primary".to_owned(), topics)]));
+        let positions = FoldedRecords::Positions(BTreeMap::from([("primary".to_owned(), topics)]));
         let log = holding(InternalTopic::Positions, positions);
-        target.put("mm2-offsets.primary.internal", 0, log);
+        target.add_replica("mm2-offsets.primary.internal", 0, log);
     }
     let clusters = [("primary", source), ("secondary", target)];
     MirrorFacts {
@@ -150,12 +151,12 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     );
     let to = &flows[0];
     let syncs = "mm2-offset-syncs.secondary.internal".to_owned();
-    assert_eq!(to.offset_syncs_topic(), ("primary", syncs));
+    assert_eq!(to.syncs_alias_and_topic(), ("primary", syncs));
     assert_eq!(to.checkpoints_topic(), "primary.checkpoints.internal");
     for (topic, remote) in
         [("sensor-suhu", Some("primary.sensor-suhu")), ("heartbeats", Some("primary.heartbeats")), ("orders", None)]
     {
-        let copied = to.topic(topic).is_copied() == Some(true);
+        let copied = to.topic_verdict(topic).is_copied() == Some(true);
         let name = to.remote_topic(topic).filter(|_| copied);
         assert_eq!(name.as_deref(), remote, "{topic}");
     }
@@ -186,8 +187,8 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
 
 #[test]
 fn an_alias_with_the_separator_in_it_hides_cycles() {
-    let policy = ReplicationPolicy::default_of(NEW);
-    assert_eq!(policy.source("us.east.t"), Some("us"));
+    let policy = ReplicationPolicy::default_for_version(NEW);
+    assert_eq!(policy.source_alias("us.east.t"), Some("us"));
     assert!(!policy.is_cycle("us.east.t", "us.east"));
     let text = "clusters = us.east, b\nus.east.bootstrap.servers = a:1\nb.bootstrap.servers = b:1\nb->us.east.enabled = true\n";
     let properties = Properties::parse(text.as_bytes()).unwrap();
@@ -206,9 +207,9 @@ fn translation_differs_from_the_nearest_sync_alone() {
         .and_then(|syncs| syncs.get(TOPIC, 0))
         .unwrap();
     for (commit, floor, real) in [(2, 0, 1), (6, 3, 4)] {
-        assert_eq!(syncs.best_pair(Offset(commit)).unwrap().downstream, Offset(floor));
+        assert_eq!(syncs.pair_before_upstream(Offset(commit)).unwrap().downstream, Offset(floor));
         let translated = translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit));
-        assert_eq!(translated.downstream, Some(Offset(real)), "{commit}");
+        assert_eq!(translated.target_offset, Some(Offset(real)), "{commit}");
     }
 }
 
@@ -216,7 +217,7 @@ fn translation_differs_from_the_nearest_sync_alone() {
 fn old_releases_use_the_last_sync_or_copy_the_offset() {
     let with = |version: KafkaVersion, pairs: &[(i64, i64)], commit: i64| {
         let mut facts = facts(((0, 200), (0, 200)), None, &[]);
-        let syncs = syncs(pairs, Thinning::of(version));
+        let syncs = syncs(pairs, SyncThinning::for_version(version));
         let topic = "mm2-offset-syncs.secondary.internal";
         cluster(&mut facts, "primary").logs.insert(topic.to_owned(), BTreeMap::from([(0, syncs)]));
         let flow = flow_with(("primary", "secondary"), &[], version);
@@ -224,14 +225,17 @@ fn old_releases_use_the_last_sync_or_copy_the_offset() {
     };
     let v3_2 = KafkaVersion::new(3, 2, 3);
     let v3_3 = KafkaVersion::new(3, 3, 2);
-    assert_eq!(with(v3_2, &[(0, 0), (3, 3)], 6).downstream, Some(Offset(6)));
+    assert_eq!(with(v3_2, &[(0, 0), (3, 3)], 6).target_offset, Some(Offset(6)));
     let late = with(v3_2, &[(0, 0), (3, 3), (7, 7)], 6);
-    assert_eq!(late.downstream, None);
-    assert!(matches!(late.translated, Some(Translated::TooOld { .. })));
+    assert_eq!(late.target_offset, None);
+    assert!(matches!(late.by_syncs, Some(SyncTranslation::TooOld { .. })));
     let taken_over = with(v3_2, &[], 100);
-    assert_eq!((taken_over.downstream, taken_over.why), (Some(Offset(100)), TranslationReason::TakenOver));
+    assert_eq!(
+        (taken_over.target_offset, taken_over.reason),
+        (Some(Offset(100)), TranslationReason::WrittenUntranslated)
+    );
     let none = with(v3_3, &[], 100);
-    assert_eq!((none.downstream, none.why), (None, TranslationReason::NoSync));
+    assert_eq!((none.target_offset, none.reason), (None, TranslationReason::NoSync));
 }
 
 /// The checkpoint is at 101. The result is what group sync would write for an idle or an active group on the target.
@@ -246,9 +250,9 @@ fn only_a_later_checkpoint_replaces_a_commit_on_the_target() {
             timestamp: Timestamp(0),
         };
         let of_group = BTreeMap::from([(REMOTE.to_owned(), BTreeMap::from([(0, checkpoint)]))]);
-        let checkpoints = Folded::Checkpoints(BTreeMap::from([("g".to_owned(), of_group)]));
+        let checkpoints = FoldedRecords::Checkpoints(BTreeMap::from([("g".to_owned(), of_group)]));
         let log = holding(InternalTopic::Checkpoints, checkpoints);
-        cluster(&mut facts, "secondary").put("primary.checkpoints.internal", 0, log);
+        cluster(&mut facts, "secondary").add_replica("primary.checkpoints.internal", 0, log);
         let commits: Vec<(&str, i64)> = commit.iter().map(|offset| (REMOTE, *offset)).collect();
         let mut there = group(&commits);
         there.state = Some(state.to_owned());
@@ -262,12 +266,12 @@ fn only_a_later_checkpoint_replaces_a_commit_on_the_target() {
         (None, 101, PositionSource::Checkpoint),
     ] {
         let told = position(commit, "Empty");
-        assert_eq!((told.position, told.source), (Some(Offset(at)), Some(source)), "{commit:?}");
+        assert_eq!((told.resume_offset, told.resume_offset_source), (Some(Offset(at)), Some(source)), "{commit:?}");
         assert!(told.can_be_set());
     }
     let busy = position(Some(100), "Stable");
-    assert_eq!(busy.notes, [PositionNote::Active]);
-    assert_eq!(busy.position, Some(Offset(100)));
+    assert_eq!(busy.notes, [PositionNote::ActiveOnTarget]);
+    assert_eq!(busy.resume_offset, Some(Offset(100)));
     assert!(!busy.can_be_set());
 }
 
@@ -285,14 +289,14 @@ fn between_spaced_syncs_a_commit_is_read_again_by_less_than_the_spacing() {
         // The newest two pairs are always kept.
         for commit in last - spacing..=last + spacing {
             let translated = translate(&facts, &flow, ("g", TOPIC, 0), Offset(commit));
-            let again = commit - translated.downstream.unwrap().0;
+            let again = commit - translated.target_offset.unwrap().0;
             assert!((0..spacing.max(2)).contains(&again), "{spacing}: {translated:?}");
-            assert_eq!(translated.read_again, u64::try_from(again).ok(), "{spacing}: {translated:?}");
+            assert_eq!(translated.max_replayed, u64::try_from(again).ok(), "{spacing}: {translated:?}");
         }
     }
     let flushed = facts(((0, 251), (0, 251)), None, &[(0, 0), (101, 101), (202, 202), (250, 250)]);
     let translated = translate(&flushed, &flow(), ("g", TOPIC, 0), Offset(250));
-    assert_eq!((translated.downstream, translated.why), (Some(Offset(250)), TranslationReason::Exact));
+    assert_eq!((translated.target_offset, translated.reason), (Some(Offset(250)), TranslationReason::Exact));
 }
 
 /// The records are (0,0) (1,1) (2,2) (5,3) (6,4) (7,1). The first, the gap and the recreated target each get a sync.
@@ -300,11 +304,11 @@ fn between_spaced_syncs_a_commit_is_read_again_by_less_than_the_spacing() {
 fn a_gap_and_a_recreated_target_each_have_a_sync() {
     let facts = facts(((0, 8), (0, 2)), None, &[(0, 0), (5, 3), (7, 1)]);
     assert_finding(&facts, "W-DOWN-RESET", "syncs (5,3) then (7,1)");
-    let at = |commit: i64| translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit)).downstream;
+    let at = |commit: i64| translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit)).target_offset;
     assert_eq!([at(7), at(8)], [Some(Offset(1)), Some(Offset(2))]);
     let syncs = facts.clusters["primary"].offset_syncs("mm2-offset-syncs.secondary.internal");
     let syncs = syncs.and_then(|syncs| syncs.get(TOPIC, 0)).unwrap();
-    assert_eq!(syncs.best_pair(Offset(6)), None, "what was before is gone from the target");
+    assert_eq!(syncs.pair_before_upstream(Offset(6)), None, "what was before is gone from the target");
 }
 
 #[test]
@@ -371,8 +375,8 @@ fn offsets_reveal_retention_and_recreated_topics() {
 fn the_lag_is_counted_from_positions_syncs_and_ends() {
     let facts = facts(((0, 2100), (0, 1500)), Some(1999), &[(1990, 1490)]);
     let lag = flow_status(&facts, &flow()).partitions.remove(0);
-    assert_eq!((lag.copied, lag.behind), (Some(Offset(1999)), Some(100)));
-    let staleness = lag.copied.unwrap().0 - lag.last_sync.unwrap().upstream.0;
+    assert_eq!((lag.last_copied, lag.lag_records), (Some(Offset(1999)), Some(100)));
+    let staleness = lag.last_copied.unwrap().0 - lag.last_sync.unwrap().upstream.0;
     assert_eq!(staleness, 9);
 }
 
@@ -381,14 +385,14 @@ fn the_lag_is_counted_from_positions_syncs_and_ends() {
 fn a_second_copy_moves_later_commits_and_all_syncs_know_more_than_the_store() {
     let pairs = [(0, 0), (101, 101), (202, 202), (250, 250), (251, 281), (285, 315)];
     let facts = facts(((0, 286), (0, 316)), None, &pairs);
-    let at = |commit: i64| translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit)).downstream;
+    let at = |commit: i64| translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit)).target_offset;
     for (commit, told) in [(251, 281), (260, 282), (285, 315), (300, 316), (101, 1), (230, 203)] {
         assert_eq!(at(commit), Some(Offset(told)), "{commit}");
     }
     let syncs = facts.clusters["primary"].offset_syncs("mm2-offset-syncs.secondary.internal");
     let syncs = syncs.and_then(|syncs| syncs.get(TOPIC, 0)).unwrap();
     for (commit, told) in [(101, 101), (230, 203)] {
-        let pair = syncs.best_pair(Offset(commit)).unwrap();
+        let pair = syncs.pair_before_upstream(Offset(commit)).unwrap();
         let behind = i64::from(pair.upstream < Offset(commit));
         assert_eq!(pair.downstream.plus(behind), Offset(told), "{commit}");
     }
@@ -422,7 +426,7 @@ fn who_could_write_before_and_cannot_after_is_named() {
     }
     // The copied ACLs let no one write to the remote topic.
     assert_no_finding(&facts, &["W-ACL-WRITE", "I-NO-AUTHZ"]);
-    let steps = checklist(&facts, &flow(), Timestamp(0), Vec::new());
+    let steps = promotion_checklist(&facts, &flow(), Timestamp(0), Vec::new());
     let text = format!("{steps:?}");
     for (who, named) in [("alice", true), ("bob", true), ("eve", false), ("carl", false)] {
         assert_eq!(text.contains(&format!("User:{who}")), named, "{who}: {text}");
@@ -436,14 +440,14 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
         let mut third = MirrorClusterFacts::default();
         let topics = ["heartbeats", "secondary.heartbeats", "secondary.primary.heartbeats"];
         for topic in topics.iter().chain(more) {
-            third.put(topic, 0, log((0, 1)));
+            third.add_replica(topic, 0, log((0, 1)));
         }
         third
     };
     let hops = |third: MirrorClusterFacts| {
         let clusters = BTreeMap::from([("tertiary".to_owned(), third)]);
         let facts = MirrorFacts { clusters, ..MirrorFacts::default() };
-        let hops = flow_status(&facts, &flow).hops;
+        let hops = flow_status(&facts, &flow).hops_by_cluster;
         hops.into_iter().collect::<Vec<_>>()
     };
     let two = [("primary".to_owned(), 2), ("secondary".to_owned(), 1)];
@@ -454,7 +458,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
 
     // From a real run: the worker that wrote this copy of a copy ran from secondary to primary.
     let mut third = with(&[]);
-    let mut content = InternalTopicContent::new(InternalTopic::Heartbeats, Thinning::default());
+    let mut content = InternalTopicContent::new(InternalTopic::Heartbeats, SyncThinning::default());
     let hex = |text: &str| -> Vec<u8> {
         let digits = (0..text.len()).step_by(2);
         digits.map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
@@ -474,7 +478,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
     // That heartbeat does not show that the flow to this cluster is running.
     let facts = MirrorFacts { clusters: BTreeMap::from([("tertiary".to_owned(), third)]), ..MirrorFacts::default() };
     let status = flow_status(&facts, &flow);
-    assert_eq!((status.heartbeat, status.worker_heartbeat), (None, None));
+    assert_eq!((status.copied_heartbeat_at, status.worker_heartbeat_at), (None, None));
 }
 
 #[test]
@@ -482,17 +486,19 @@ fn progress_on_a_copy_is_not_carried_back() {
     let back = flow_with(("secondary", "primary"), &[], NEW);
     let mut facts = facts(((0, 10), (0, 10)), None, &[(0, 0), (9, 9)]);
     put_group(&mut facts, "secondary", "g", group(&[(REMOTE, 7)]));
-    let mut none = SyncsFacts::new(Thinning::default());
+    let mut none = SyncsFacts::new(SyncThinning::default());
     none.partitions.clear();
-    let log = holding(InternalTopic::OffsetSyncs, Folded::OffsetSyncs(none));
-    cluster(&mut facts, "secondary").put("mm2-offset-syncs.primary.internal", 0, log);
-    let all = translations(&facts, &back).unwrap();
-    let told: Vec<_> =
-        all.iter().map(|translation| (translation.topic.as_str(), translation.downstream, translation.why)).collect();
+    let log = holding(InternalTopic::OffsetSyncs, FoldedRecords::OffsetSyncs(none));
+    cluster(&mut facts, "secondary").add_replica("mm2-offset-syncs.primary.internal", 0, log);
+    let all = translate_commits(&facts, &back).unwrap();
+    let told: Vec<_> = all
+        .iter()
+        .map(|translation| (translation.topic.as_str(), translation.target_offset, translation.reason))
+        .collect();
     assert_eq!(told, [(REMOTE, None, TranslationReason::NoSync)]);
     assert_eq!(all[0].remote_topic.as_deref(), Some(TOPIC), "by its name at home");
     let positions = failover_positions(&facts, &back);
-    assert_eq!(positions[0].position, None);
+    assert_eq!(positions[0].resume_offset, None);
 }
 
 #[test]
@@ -510,7 +516,7 @@ fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
         let found: Vec<_> = report.lints.iter().filter(|lint| lint.code == "W-GRP-TOPIC").collect();
         assert_eq!(found.len(), 1, "{:?}", report.lints);
         assert_eq!(found[0].place.as_deref(), Some("g-out"));
-        let all = translations(&facts, &flow).unwrap();
+        let all = translate_commits(&facts, &flow).unwrap();
         let groups: Vec<_> = all.iter().map(|translation| translation.group.as_str()).collect();
         assert_eq!(groups, ["g-in"]);
     }
@@ -521,7 +527,7 @@ fn resume_offset(mut facts: MirrorFacts, commit: i64, there: i64) -> (i64, Vec<P
     put_group(&mut facts, "primary", "g", group(&[(TOPIC, commit)]));
     put_group(&mut facts, "secondary", "g", group(&[(REMOTE, there)]));
     let resume = failover_positions(&facts, &flow()).remove(0);
-    (resume.position.unwrap().0, resume.notes)
+    (resume.resume_offset.unwrap().0, resume.notes)
 }
 
 #[test]
@@ -529,7 +535,7 @@ fn offsets_from_before_a_target_was_recreated_are_ignored() {
     let mut pairs = vec![(0, 0), (9, 9), (10, 0)];
     let rebuilt = facts(((0, 15), (0, 5)), None, &pairs);
     let kafkas = translate(&rebuilt, &flow(), ("g", TOPIC, 0), Offset(3));
-    assert_eq!(kafkas.downstream, Some(Offset(1)));
+    assert_eq!(kafkas.target_offset, Some(Offset(1)));
     // However much happens after it.
     pairs.extend((1..40).map(|offset| (10 + offset * 5, offset)));
     for mut facts in [rebuilt, facts(((0, 300), (0, 40)), None, &pairs)] {
@@ -540,15 +546,15 @@ fn offsets_from_before_a_target_was_recreated_are_ignored() {
             timestamp: Timestamp(99),
         };
         let of_group = BTreeMap::from([(REMOTE.to_owned(), BTreeMap::from([(0, checkpoint)]))]);
-        let folded = Folded::Checkpoints(BTreeMap::from([("g".to_owned(), of_group)]));
+        let folded = FoldedRecords::Checkpoints(BTreeMap::from([("g".to_owned(), of_group)]));
         let log = holding(InternalTopic::Checkpoints, folded);
-        cluster(&mut facts, "secondary").put("primary.checkpoints.internal", 0, log);
+        cluster(&mut facts, "secondary").add_replica("primary.checkpoints.internal", 0, log);
         for (commit, at) in [(3, 0), (9, 0), (10, 0), (12, 1)] {
             assert_eq!(resume_offset(facts.clone(), commit, 3), (at, vec![PositionNote::TargetReset]), "{commit}");
         }
         // The same without the source's groups.
         put_group(&mut facts, "secondary", "g", group(&[(REMOTE, 3)]));
-        assert_eq!(failover_positions(&facts, &flow())[0].position, Some(Offset(0)));
+        assert_eq!(failover_positions(&facts, &flow())[0].resume_offset, Some(Offset(0)));
     }
 }
 
@@ -566,7 +572,7 @@ fn a_position_skips_nothing_and_lies_within_the_target() {
 
 #[test]
 fn a_sync_that_cannot_be_decoded_is_counted_and_the_one_before_stays() {
-    let mut content = syncs(&[(3, 3)], Thinning::default()).content.unwrap();
+    let mut content = syncs(&[(3, 3)], SyncThinning::default()).content.unwrap();
     let before = content.folded.clone();
     content.push(&InternalRecord {
         offset: Offset(1),
@@ -583,12 +589,12 @@ fn missing_write_access_is_found_from_the_target_alone() {
     let mut facts = facts(((0, 1), (0, 1)), None, &[]);
     facts.clusters.remove("primary");
     let looks = krescue::testing::mirror::detail_requests(&facts, &[flow()]);
-    assert_eq!(looks["secondary"].copies.len(), 1);
+    assert_eq!(looks["secondary"].remote_partitions.len(), 1);
     let rules = vec![acl("alice", REMOTE, "READ", true), acl("mm2", "primary.^", "WRITE", true)];
     cluster(&mut facts, "secondary").live = Some(LiveFacts { acls: Some(Acls::Rules(rules)), ..LiveFacts::default() });
-    let steps = checklist(&facts, &flow(), Timestamp(0), Vec::new());
+    let steps = promotion_checklist(&facts, &flow(), Timestamp(0), Vec::new());
     assert_eq!(
-        steps[4].facts[1..],
+        steps[4].notes[1..],
         ["on secondary, no ACL grants WRITE on t", "on secondary, only User:mm2 can WRITE to primary.t"]
     );
 }
@@ -601,9 +607,9 @@ fn where_names_are_kept_the_targets_own_topics_are_those_that_the_source_lacks()
     let target = cluster(&mut facts, "secondary");
     target.logs.clear();
     for topic in [TOPIC, "local.x"] {
-        target.put(topic, 0, log((0, 1)));
+        target.add_replica(topic, 0, log((0, 1)));
     }
-    let steps = checklist(&facts, &flow, Timestamp(0), Vec::new());
-    assert_eq!(steps[7].facts, ["local.x"]);
-    assert_eq!(steps[8].lines[1], "secondary->primary.topics = local[.]x, t");
+    let steps = promotion_checklist(&facts, &flow, Timestamp(0), Vec::new());
+    assert_eq!(steps[7].notes, ["local.x"]);
+    assert_eq!(steps[8].commands[1], "secondary->primary.topics = local[.]x, t");
 }

@@ -24,10 +24,10 @@ async fn the_largest_timestamp_is_not_requested_with_version_6_of_list_offsets()
     cluster.script().list_offsets_version = 6;
     let address = Address::parse(&cluster.address()).unwrap();
     let client =
-        Client::of_properties(vec![address], &Properties::parse(b"").unwrap(), Duration::from_mins(1)).unwrap();
+        Client::from_properties(vec![address], &Properties::parse(b"").unwrap(), Duration::from_mins(1)).unwrap();
     client.metadata(None).await.unwrap();
     let before = cluster.script().reads;
-    let answer = client.newest(3, &[TopicPartition::new("t", 0)]).await;
+    let answer = client.max_timestamps(3, &[TopicPartition::new("t", 0)]).await;
     assert!(matches!(answer, Err(ClientError::Unsupported { .. })), "{answer:?}");
     assert_eq!(cluster.script().reads, before);
 }

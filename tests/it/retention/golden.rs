@@ -77,7 +77,8 @@ fn limits(topic: &str, case: &Value) -> RetentionLimits {
             named.insert(key.clone(), text(value));
         }
     }
-    let config = LogConfig::resolve(topic, &ConfigLevels { named: Some(&named), ..ConfigLevels::default() });
+    let config =
+        LogConfig::resolve(topic, &ConfigLevels { operator_overrides: Some(&named), ..ConfigLevels::default() });
     RetentionLimits::of(topic, &config.unwrap(), BrokerRules::default())
 }
 

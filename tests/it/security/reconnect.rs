@@ -17,11 +17,11 @@ const TIMEOUT: Duration = Duration::from_mins(2);
 fn with_client(broker: &MockBroker, scenario: impl AsyncFnOnce(&Client)) {
     let address = Address::parse(&format!("localhost:{}", broker.port)).unwrap();
     let properties = Properties::parse(login("PLAIN", PASSWORD).as_bytes()).unwrap();
-    let client = Client::of_properties(vec![address], &properties, TIMEOUT).unwrap();
+    let client = Client::from_properties(vec![address], &properties, TIMEOUT).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.unwrap().block_on(async {
         client.metadata(None).await.unwrap();
-        client.versions(1).await.unwrap();
+        client.api_versions(1).await.unwrap();
         broker.state().requests.clear();
         scenario(&client).await;
     });
@@ -63,7 +63,7 @@ fn a_change_that_is_not_idempotent_is_never_repeated() {
             let sent = client.ask_with_retries(whom, TIMEOUT, build, |_| Ok(()));
             let error = sent.await.unwrap_err();
             assert!(matches!(error, ClientError::Broken { .. }), "{error}");
-            assert!(!error.is_definite());
+            assert!(!error.had_no_effect());
         });
         assert_eq!(broker.state().requests, [MOVE], "{whom:?}");
     }

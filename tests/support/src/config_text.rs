@@ -23,7 +23,7 @@ pub fn as_text(config: &LogConfig) -> Vec<(&'static str, String, ConfigSource)> 
         CleanupPolicy::Delete => "delete",
         CleanupPolicy::Compact => "compact",
         CleanupPolicy::CompactDelete => "compact,delete",
-        CleanupPolicy::Nothing => "",
+        CleanupPolicy::KeepAll => "",
     };
     vec![
         one("index.interval.bytes", &config.index_interval_bytes),

@@ -6,14 +6,14 @@ use std::fmt::{self, Display, Write as _};
 
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
-use super::input_output::{CachedRange, DumpReport, DumpedFile, WINDOW};
+use super::input_output::{CachedRange, DumpReport, DumpedFile, READ_SIZE};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
 use crate::format::compression::{Compression, DecompressError};
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageSet};
+use crate::format::legacy_message::{self, LegacyError, LegacyHeader, MessageSet};
 use crate::format::record::{Record, RecordError, Records, plain_records};
-use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
+use crate::format::record_batch::{self, BatchHeader, HEADER_LEN, TimestampType};
 use crate::log::Severity;
 use crate::metadata::secrets::is_config_or_credential;
 use crate::ops::OpError;
@@ -38,7 +38,7 @@ pub(super) enum RecordKind {
     Metadata,
 }
 
-/// Reports a segment that begins at `base_offset`, or a snapshot, whose records are of `kind`.
+/// Dumps a segment that begins at `base_offset`, or a snapshot, whose records are of `kind`. Returns the summary row.
 pub(super) fn dump_batches(
     source: &DumpedFile,
     base_offset: Option<Offset>,
@@ -46,16 +46,18 @@ pub(super) fn dump_batches(
     depth: DumpDepth,
     report: &mut DumpReport<'_>,
 ) -> Result<DumpRow, OpError> {
-    let mut walk = Walk { source, report, kind, depth, position: 0, next_offset: base_offset, batches: 0, records: 0 };
-    walk.run()?;
+    let mut dumper =
+        BatchDumper { source, report, kind, depth, position: 0, next_offset: base_offset, batches: 0, records: 0 };
+    dumper.dump_all()?;
     Ok(DumpRow::new("summary")
-        .with("batches", walk.batches)
-        .with("records", walk.records)
-        .with("next_offset", walk.next_offset)
-        .with("framed_bytes", walk.position))
+        .with("batches", dumper.batches)
+        .with("records", dumper.records)
+        .with("next_offset", dumper.next_offset)
+        .with("framed_bytes", dumper.position))
 }
 
-struct Walk<'a, 'b> {
+/// Goes through a file from batch to batch, and prints a row for each.
+struct BatchDumper<'a, 'b> {
     source: &'a DumpedFile,
     report: &'a mut DumpReport<'b>,
     kind: RecordKind,
@@ -67,26 +69,26 @@ struct Walk<'a, 'b> {
     records: u64,
 }
 
-impl Walk<'_, '_> {
-    fn run(&mut self) -> Result<(), OpError> {
+impl BatchDumper<'_, '_> {
+    fn dump_all(&mut self) -> Result<(), OpError> {
         let mut window = CachedRange::default();
         loop {
             let head = window.get(self.source, self.position, HEADER_LEN)?;
-            let left = self.source.len.saturating_sub(self.position);
-            let framed = match frame(head, left) {
+            let remaining = self.source.len.saturating_sub(self.position);
+            let framed = match frame(head, remaining) {
                 Ok(framed) => framed,
-                Err(end) => return self.tail(end, left),
+                Err(end) => return self.dump_tail(end, remaining),
             };
-            let whole = match usize::try_from(framed.size) {
+            let bytes = match usize::try_from(framed.size) {
                 Ok(size) if framed.size <= limits::DUMPED_BATCH.bytes() => {
                     window.get(self.source, self.position, size)?
                 }
                 _ => window.get(self.source, self.position, HEADER_LEN)?,
             };
             if framed.is_legacy() {
-                self.message(framed, whole)?;
+                self.dump_legacy_message(framed, bytes)?;
             } else {
-                self.batch(framed, whole)?;
+                self.dump_batch(framed, bytes)?;
             }
             self.batches += 1;
             self.position += framed.size;
@@ -94,13 +96,13 @@ impl Walk<'_, '_> {
     }
 
     /// Reports a batch of magic 2. `bytes` is the whole batch, or only its header if it is too large.
-    fn batch(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
+    fn dump_batch(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let header = if framed.size >= HEADER_LEN as u64 { BatchHeader::decode(bytes) } else { None };
         let Some(header) = header else {
             let text = format!("The batch has {} bytes, less than the 61 bytes of a header.", framed.size);
             return self.finding("length_too_small", Severity::Loss, text);
         };
-        let computed = self.checksum(framed, bytes)?;
+        let computed = self.compute_crc(framed, bytes)?;
         self.report.row(
             &DumpRow::new("batch")
                 .with("position", self.position)
@@ -124,10 +126,10 @@ impl Walk<'_, '_> {
                 .with("control", header.attributes.is_control())
                 .with("delete_horizon", header.attributes.has_delete_horizon()),
         )?;
-        self.check(header.crc, computed, header.base_offset, header.last_offset())?;
+        self.check_batch(header.crc, computed, header.base_offset, header.last_offset())?;
         self.records += u64::try_from(header.records_count).unwrap_or(0);
         if bytes.len() as u64 != framed.size {
-            return self.too_long(framed);
+            return self.report_too_long(framed);
         }
         if header.attributes.is_control()
             && header.producer_id.is_some()
@@ -164,13 +166,8 @@ impl Walk<'_, '_> {
         let is_control = header.attributes.is_control();
         if !is_control && !is_metadata(self.kind, &record) {
             let head = base_row("record", &record).with("sequence", record.sequence);
-            return Ok(self.report.row(&RecordRow::new(
-                head,
-                record.key,
-                record.value,
-                Some(Headers(record)),
-                self.kind,
-            ))?);
+            let row = RecordRow::new(head, record.key, record.value, Some(Headers(record)), self.kind);
+            return Ok(self.report.row(&row)?);
         }
         // The decoded fields take many times the size of the record.
         if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() {
@@ -186,12 +183,12 @@ impl Walk<'_, '_> {
     }
 
     /// Reports a message of magic 0 or 1. `bytes` is the whole message, or only its header if it is too large.
-    fn message(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
+    fn dump_legacy_message(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let Some(header) = LegacyHeader::decode(bytes) else {
             let text = format!("The message has {} bytes, less than a header.", framed.size);
             return self.finding("length_too_small", Severity::Loss, text);
         };
-        let computed = self.checksum(framed, bytes)?;
+        let computed = self.compute_crc(framed, bytes)?;
         self.report.row(
             &DumpRow::new("message")
                 .with("position", self.position)
@@ -204,9 +201,9 @@ impl Walk<'_, '_> {
                 .with("timestamp_type", header.timestamp_type().map(timestamp_type_name))
                 .with("timestamp", header.timestamp),
         )?;
-        self.check(header.crc, computed, header.offset, header.offset)?;
+        self.check_batch(header.crc, computed, header.offset, header.offset)?;
         if bytes.len() as u64 != framed.size {
-            return self.too_long(framed);
+            return self.report_too_long(framed);
         }
         match MessageSet::decode(bytes, DECOMPRESSED_BATCH.len()) {
             Ok(set) => {
@@ -228,19 +225,19 @@ impl Walk<'_, '_> {
     }
 
     /// Computes the checksum of a batch. If `bytes` is only its header, the rest is read from the file in pieces.
-    fn checksum(&self, framed: Frame, bytes: &[u8]) -> Result<u32, OpError> {
+    fn compute_crc(&self, framed: Frame, bytes: &[u8]) -> Result<u32, OpError> {
         let append = |sum, bytes: &[u8]| {
             if framed.is_legacy() { crc32_append(sum, bytes) } else { crc32c_append(sum, bytes) }
         };
-        let from = if framed.is_legacy() { 16 } else { 21 };
+        let checked_from = if framed.is_legacy() { legacy_message::CHECKED_FROM } else { record_batch::CHECKED_FROM };
         if bytes.len() as u64 == framed.size {
-            return Ok(append(0, bytes.get(from..).unwrap_or_default()));
+            return Ok(append(0, bytes.get(checked_from..).unwrap_or_default()));
         }
         let end = self.position + framed.size;
-        let mut at = self.position + from as u64;
+        let mut at = self.position + checked_from as u64;
         let mut sum = 0;
         while at < end {
-            let count = usize::try_from(end - at).unwrap_or(WINDOW).min(WINDOW);
+            let count = usize::try_from(end - at).unwrap_or(READ_SIZE).min(READ_SIZE);
             let bytes = self.source.read(at, count)?;
             if bytes.is_empty() {
                 break;
@@ -251,8 +248,7 @@ impl Walk<'_, '_> {
         Ok(sum)
     }
 
-    /// Checks the checksum and the offsets of the current batch.
-    fn check(&mut self, stored: u32, computed: u32, first: Offset, last: Offset) -> Result<(), OpError> {
+    fn check_batch(&mut self, stored: u32, computed: u32, first: Offset, last: Offset) -> Result<(), OpError> {
         if stored != computed {
             let text = format!(
                 "The batch is corrupt: its stored CRC is {stored:#010x}, but its bytes give \
@@ -273,39 +269,31 @@ impl Walk<'_, '_> {
     }
 
     /// Reports the bytes after the last complete batch.
-    fn tail(&mut self, end: FrameEnd, left: u64) -> Result<(), OpError> {
-        if left == 0 {
+    fn dump_tail(&mut self, end: FrameEnd, remaining: u64) -> Result<(), OpError> {
+        if remaining == 0 {
             return Ok(());
         }
         if self.source.first_non_zero(self.position)? == self.source.len {
             let row = DumpRow::new("zeros").with("position", self.position);
-            self.report.row(&row.with("bytes", left))?;
-            let text = format!("The last batch is followed by {left} zero bytes.");
+            self.report.row(&row.with("bytes", remaining))?;
+            let text = format!("The last batch is followed by {remaining} zero bytes.");
             return self.finding("zero_tail", Severity::Warning, text);
         }
-        let (code, severity, text) = match end {
-            FrameEnd::EndOfLog if left <= HEADER_UP_TO_MAGIC as u64 => {
-                let text = format!("The {left} bytes after the last batch are too few for a batch.");
-                ("torn_tail", Severity::Warning, text)
-            }
-            FrameEnd::EndOfLog => {
-                let text = format!("The last batch is incomplete: the file ends after {left} of its bytes.");
-                ("torn_tail", Severity::Warning, text)
-            }
-            FrameEnd::TooSmall { size } => {
-                let text = format!("The batch length {size} is invalid. The last {left} bytes cannot be decoded.");
-                ("length_too_small", Severity::Loss, text)
-            }
+        if let FrameEnd::TooSmall { size } = end {
+            let text = format!("The batch length {size} is invalid. The last {remaining} bytes cannot be decoded.");
+            return self.finding("length_too_small", Severity::Loss, text);
+        }
+        let text = if remaining <= HEADER_UP_TO_MAGIC as u64 {
+            format!("The {remaining} bytes after the last batch are too few for a batch.")
+        } else {
+            format!("The last batch is incomplete: the file ends after {remaining} of its bytes.")
         };
-        self.finding(code, severity, text)
+        self.finding("torn_tail", Severity::Warning, text)
     }
 
-    fn too_long(&mut self, framed: Frame) -> Result<(), OpError> {
-        let text = format!(
-            "The batch has {} bytes. Records are shown only up to the limit of {}.",
-            framed.size,
-            limits::DUMPED_BATCH
-        );
+    fn report_too_long(&mut self, framed: Frame) -> Result<(), OpError> {
+        let limit = limits::DUMPED_BATCH;
+        let text = format!("The batch has {} bytes. Records are shown only up to the limit of {limit}.", framed.size);
         self.finding("batch_too_long", Severity::Warning, text)
     }
 
@@ -329,7 +317,7 @@ fn timestamp_type_name(kind: TimestampType) -> &'static str {
 /// metadata segment that was copied to another folder looks like one of a topic.
 fn is_metadata(kind: RecordKind, record: &Record<'_>) -> bool {
     let has_only_value = record.key.is_none() && record.header_count() == 0;
-    kind == RecordKind::Metadata || has_only_value && record.value.is_some_and(is_config_or_credential)
+    kind == RecordKind::Metadata || (has_only_value && record.value.is_some_and(is_config_or_credential))
 }
 
 /// The row of a data record.
@@ -338,7 +326,7 @@ struct RecordRow<'a> {
     head: DumpRow,
     key: Option<&'a [u8]>,
     value: Option<&'a [u8]>,
-    /// Whether `head` has the fields of the key and of the value. Only JSON then has their bytes too.
+    /// For the key and for the value: whether `head` has its decoded fields. Only JSON then has its bytes too.
     is_decoded: [bool; 2],
     /// `None` for magic 0 and 1, which have no headers.
     headers: Option<Headers<'a>>,
@@ -366,9 +354,9 @@ impl<'a> RecordRow<'a> {
     }
 
     /// Returns the key and the value. One that is not UTF-8 has a name that ends in `_hex`.
-    fn fields(&self) -> [(&'static str, Field<'a>); 2] {
-        let named = |text, hex, bytes| match Field::of(bytes, "") {
-            field @ Field::Hex(..) => (hex, field),
+    fn fields(&self) -> [(&'static str, ShownBytes<'a>); 2] {
+        let named = |text, hex, bytes| match ShownBytes::of(bytes, "") {
+            field @ ShownBytes::Hex(..) => (hex, field),
             field => (text, field),
         };
         [named("key", "key_hex", self.key), named("value", "value_hex", self.value)]
@@ -387,7 +375,7 @@ impl Display for RecordRow<'_> {
             return Ok(());
         };
         f.write_str("  headers [")?;
-        for (index, [name, value]) in record.headers().map(Field::of_header).enumerate() {
+        for (index, [name, value]) in record.headers().map(ShownBytes::of_header).enumerate() {
             let comma = if index == 0 { "" } else { "," };
             write!(f, "{comma}[{name},{value}]")?;
         }
@@ -413,19 +401,19 @@ struct Headers<'a>(Record<'a>);
 
 impl Serialize for Headers<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(self.0.headers().map(Field::of_header))
+        serializer.collect_seq(self.0.headers().map(ShownBytes::of_header))
     }
 }
 
-/// Bytes as they are shown.
-enum Field<'a> {
+/// A key, a value or a part of a header, in the form in which it is printed.
+enum ShownBytes<'a> {
     Null,
     Text(&'a str),
     /// Bytes that are not UTF-8, after a prefix.
     Hex(&'static str, &'a [u8]),
 }
 
-impl<'a> Field<'a> {
+impl<'a> ShownBytes<'a> {
     fn of(bytes: Option<&'a [u8]>, hex_prefix: &'static str) -> Self {
         bytes.map_or(Self::Null, |bytes| str::from_utf8(bytes).map_or(Self::Hex(hex_prefix, bytes), Self::Text))
     }
@@ -435,7 +423,7 @@ impl<'a> Field<'a> {
     }
 }
 
-impl Display for Field<'_> {
+impl Display for ShownBytes<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Null => f.write_str("-"),
@@ -452,7 +440,7 @@ impl Display for Field<'_> {
     }
 }
 
-impl Serialize for Field<'_> {
+impl Serialize for ShownBytes<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
             Self::Null => serializer.serialize_none(),

@@ -12,14 +12,13 @@ use crate::ops::{ErrorCode, OpError};
 use crate::present::dump::DumpRow;
 use crate::terms::printable::excerpt;
 
-/// How many bytes are read at once.
-pub(super) const WINDOW: usize = 1 << 20;
+pub(super) const READ_SIZE: usize = 1 << 20;
 
 /// How many characters of a finding are shown. It may quote a damaged file.
-const MAX_TEXT: usize = 4096;
+const MAX_FINDING_CHARS: usize = 4096;
 
 /// The most bytes of a row that are held in memory.
-const PIECE: usize = 16 << 10;
+const MAX_PIECE_BYTES: usize = 16 << 10;
 
 /// A file and its length when it was opened.
 pub(super) struct DumpedFile {
@@ -30,18 +29,18 @@ pub(super) struct DumpedFile {
 
 impl DumpedFile {
     pub(super) fn open(path: &Path) -> Result<Self, OpError> {
-        let cannot =
+        let open_error =
             |error: &DiskError| OpError::failed("cannot dump the file").code(ErrorCode::FileUnreadable).because(error);
-        let file = RealStorage.open(path).map_err(|error| cannot(&error))?;
-        let len = file.file_len().map_err(|error| cannot(&DiskError::new(DiskAction::Stat, path, error)))?;
+        let file = RealStorage.open(path).map_err(|error| open_error(&error))?;
+        let len = file.file_len().map_err(|error| open_error(&DiskError::new(DiskAction::Stat, path, error)))?;
         file.advise_sequential();
         Ok(Self { path: path.to_owned(), file, len })
     }
 
     /// Reads `count` bytes at `position`, or fewer at the end of the file.
     pub(super) fn read(&self, position: u64, count: usize) -> Result<Vec<u8>, OpError> {
-        let left = self.len.saturating_sub(position);
-        let mut bytes = vec![0; usize::try_from(left).unwrap_or(count).min(count)];
+        let remaining = self.len.saturating_sub(position);
+        let mut bytes = vec![0; usize::try_from(remaining).unwrap_or(count).min(count)];
         let done = self.file.fill(&mut bytes, position).map_err(|error| {
             let error = DiskError::new(DiskAction::Read, &self.path, error).at(position);
             OpError::failed("cannot read the file").code(ErrorCode::FileUnreadable).because(&error)
@@ -59,7 +58,7 @@ impl DumpedFile {
     pub(super) fn first_non_zero(&self, position: u64) -> Result<u64, OpError> {
         let mut at = position;
         loop {
-            let bytes = self.read(at, WINDOW)?;
+            let bytes = self.read(at, READ_SIZE)?;
             if bytes.is_empty() {
                 return Ok(at);
             }
@@ -71,7 +70,7 @@ impl DumpedFile {
     }
 }
 
-/// A cached range of the file.
+/// The bytes of the last read, from position `start`. They save a system call for each small batch.
 #[derive(Default)]
 pub(super) struct CachedRange {
     start: u64,
@@ -81,18 +80,17 @@ pub(super) struct CachedRange {
 impl CachedRange {
     /// Returns `count` bytes at `position`, or fewer at the end of the file.
     pub(super) fn get(&mut self, source: &DumpedFile, position: u64, count: usize) -> Result<&[u8], OpError> {
-        let left = source.len.saturating_sub(position);
-        let count = usize::try_from(left).unwrap_or(count).min(count);
-        let at = position.checked_sub(self.start).map(usize::try_from);
-        let mut range = match at {
-            Some(Ok(at)) => at..at.saturating_add(count),
-            _ => 0..usize::MAX,
+        let remaining = source.len.saturating_sub(position);
+        let count = usize::try_from(remaining).unwrap_or(count).min(count);
+        let skip = position.checked_sub(self.start).and_then(|skip| usize::try_from(skip).ok());
+        let range = match skip.map(|skip| skip..skip.saturating_add(count)) {
+            Some(cached) if cached.end <= self.bytes.len() => cached,
+            _ => {
+                self.bytes = source.read(position, count.max(READ_SIZE))?;
+                self.start = position;
+                0..count.min(self.bytes.len())
+            }
         };
-        if range.end > self.bytes.len() {
-            self.bytes = source.read(position, count.max(WINDOW))?;
-            self.start = position;
-            range = 0..count.min(self.bytes.len());
-        }
         Ok(self.bytes.get(range).unwrap_or_default())
     }
 }
@@ -101,29 +99,28 @@ impl CachedRange {
 pub(super) struct DumpReport<'a> {
     out: &'a mut dyn Write,
     is_json: bool,
-    file: String,
+    file_name: String,
     pub(super) findings: u64,
 }
 
 impl<'a> DumpReport<'a> {
-    /// Returns a report on the file called `file`.
-    pub(super) fn new(out: &'a mut dyn Write, is_json: bool, file: String) -> Self {
-        Self { out, is_json, file, findings: 0 }
+    pub(super) fn new(out: &'a mut dyn Write, is_json: bool, file_name: String) -> Self {
+        Self { out, is_json, file_name, findings: 0 }
     }
 
     pub(super) fn row(&mut self, row: &(impl Display + Serialize)) -> io::Result<()> {
         if self.is_json {
-            let mut out = BufWriter::with_capacity(PIECE, &mut *self.out);
+            let mut out = BufWriter::with_capacity(MAX_PIECE_BYTES, &mut *self.out);
             serde_json::to_writer(&mut out, row)?;
             out.write_all(b"\n")?;
             // `flush` would also flush `out`, with a system call for each row.
             out.into_inner()?;
             return Ok(());
         }
-        let mut pieces = Pieces { out: self.out, text: String::new(), written: Ok(()) };
+        let mut pieces = PiecewiseWriter { out: self.out, pending: String::new(), result: Ok(()) };
         let _ = write!(pieces, "{row}");
-        pieces.written?;
-        writeln!(pieces.out, "{}", pieces.text)
+        pieces.result?;
+        writeln!(pieces.out, "{}", pieces.pending)
     }
 
     pub(super) fn finding(
@@ -143,30 +140,31 @@ impl<'a> DumpReport<'a> {
         let row = DumpRow::new("finding")
             .with("code", code)
             .with("severity", severity)
-            .with("file", self.file.as_str())
+            .with("file", self.file_name.as_str())
             .with("position", position)
-            .with("text", excerpt(&text.into(), MAX_TEXT).into_owned());
+            .with("text", excerpt(&text.into(), MAX_FINDING_CHARS).into_owned());
         self.row(&row)
     }
 }
 
 /// Passes a long row on in pieces. The terminal's writer holds all text of one `write!` in memory to escape it.
-struct Pieces<'a> {
+struct PiecewiseWriter<'a> {
     out: &'a mut dyn Write,
-    text: String,
-    written: io::Result<()>,
+    pending: String,
+    /// The result of the last write, because `fmt::Error` cannot carry an I/O error.
+    result: io::Result<()>,
 }
 
-impl fmt::Write for Pieces<'_> {
+impl fmt::Write for PiecewiseWriter<'_> {
     fn write_str(&mut self, mut rest: &str) -> fmt::Result {
-        while self.text.len() + rest.len() > PIECE {
-            let (start, after) = rest.split_at(rest.floor_char_boundary(PIECE - self.text.len()));
-            self.written = write!(self.out, "{}{start}", self.text);
-            self.written.as_ref().map_err(|_| fmt::Error)?;
-            self.text.clear();
+        while self.pending.len() + rest.len() > MAX_PIECE_BYTES {
+            let (start, after) = rest.split_at(rest.floor_char_boundary(MAX_PIECE_BYTES - self.pending.len()));
+            self.result = write!(self.out, "{}{start}", self.pending);
+            self.result.as_ref().map_err(|_| fmt::Error)?;
+            self.pending.clear();
             rest = after;
         }
-        self.text.push_str(rest);
+        self.pending.push_str(rest);
         Ok(())
     }
 }

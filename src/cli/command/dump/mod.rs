@@ -21,7 +21,7 @@
 mod batches;
 mod input_output;
 
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
@@ -44,7 +44,7 @@ use crate::log::Severity;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::present::dump::DumpRow;
 use crate::present::records::decode::Coordinator;
-use crate::settings::shown_setting;
+use crate::settings::redacted_setting;
 use crate::terms::limits::{self, Limit};
 use crate::terms::{Offset, shell};
 
@@ -80,14 +80,13 @@ pub(crate) struct DumpArgs {
     pub json: bool,
 }
 
-/// How many index entries are read at once.
-const ENTRIES_AT_ONCE: usize = 1 << 15;
+const INDEX_ENTRIES_PER_READ: usize = 1 << 15;
 
 const NOT_INCREASING: &str = "This entry is not greater than the previous one. It is stale, or the index is damaged.";
 
-/// The kind of a file.
+/// The format of a file, which chooses its decoder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Content {
+enum FileFormat {
     Segment { base_offset: Option<Offset> },
     Metadata,
     Index { base_offset: Option<Offset> },
@@ -103,7 +102,7 @@ enum Content {
     QuorumState,
 }
 
-impl Content {
+impl FileFormat {
     fn name(self) -> &'static str {
         match self {
             Self::Segment { .. } => "segment",
@@ -122,8 +121,8 @@ impl Content {
         }
     }
 
-    /// Returns the size limit of a kind that is read whole.
-    fn limit(self) -> Option<Limit> {
+    /// Returns the size limit of a format that is read whole.
+    fn size_limit(self) -> Option<Limit> {
         match self {
             Self::ProducerSnapshot => Some(limits::PRODUCER_SNAPSHOT),
             Self::OffsetCheckpoint => Some(limits::OFFSET_CHECKPOINT),
@@ -138,9 +137,8 @@ impl Content {
         }
     }
 
-    /// Refuses a file that is too large to be of this kind.
     fn check_len(self, path: &Path, len: u64) -> Result<(), OpError> {
-        let Some(max) = self.limit().filter(|max| len > max.bytes()) else {
+        let Some(max) = self.size_limit().filter(|max| len > max.bytes()) else {
             return Ok(());
         };
         let text =
@@ -150,15 +148,15 @@ impl Content {
             .hint(format!("The file is probably damaged. Show its start with: od -c -N 512 {}", shell::quote(path))))
     }
 
-    /// Determines the kind from the file's name and the name of its directory.
-    fn of(name: &str, dir_name: &str) -> Option<Self> {
+    /// Determines the format from the names of the file and its directory. Suffixes such as `.deleted` do not count.
+    fn from_name(name: &str, dir_name: &str) -> Option<Self> {
         let mut stem = name;
         for suffix in [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX, ".tmp", ".part"] {
             stem = stem.strip_suffix(suffix).unwrap_or(stem);
         }
         let base_offset = leading_offset(name);
-        let is = |kind: FileKind| stem.ends_with(kind.suffix());
-        let content = match stem {
+        let has_suffix = |kind: FileKind| stem.ends_with(kind.suffix());
+        let format = match stem {
             LEADER_EPOCH_CHECKPOINT => Self::LeaderEpochs,
             META_PROPERTIES => Self::MetaProperties,
             PARTITION_METADATA => Self::PartitionMetadata,
@@ -167,15 +165,15 @@ impl Content {
             _ if stem.ends_with("-offset-checkpoint") => Self::OffsetCheckpoint,
             _ if stem.ends_with(".checkpoint") => Self::Metadata,
             _ if stem.ends_with(".properties") => Self::Properties,
-            _ if is(FileKind::Log) && DirName::parse(dir_name).is_cluster_metadata() => Self::Metadata,
-            _ if is(FileKind::Log) => Self::Segment { base_offset },
-            _ if is(FileKind::TimeIndex) => Self::TimeIndex { base_offset },
-            _ if is(FileKind::TxnIndex) => Self::TxnIndex,
-            _ if is(FileKind::Index) => Self::Index { base_offset },
-            _ if is(FileKind::Snapshot) => Self::ProducerSnapshot,
+            _ if has_suffix(FileKind::Log) && DirName::parse(dir_name).is_cluster_metadata() => Self::Metadata,
+            _ if has_suffix(FileKind::Log) => Self::Segment { base_offset },
+            _ if has_suffix(FileKind::TimeIndex) => Self::TimeIndex { base_offset },
+            _ if has_suffix(FileKind::TxnIndex) => Self::TxnIndex,
+            _ if has_suffix(FileKind::Index) => Self::Index { base_offset },
+            _ if has_suffix(FileKind::Snapshot) => Self::ProducerSnapshot,
             _ => return None,
         };
-        Some(content)
+        Some(format)
     }
 }
 
@@ -191,39 +189,40 @@ pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> R
     let name = text(path.file_name());
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let dir_name = text(absolute.parent().and_then(Path::file_name));
-    let content = Content::of(&name, &dir_name).ok_or_else(|| {
+    let format = FileFormat::from_name(&name, &dir_name).ok_or_else(|| {
         OpError::usage(format!("cannot dump {name:?}: the name is not that of a Kafka file")).code(ErrorCode::FileInvalid)
             .hint("krescue chooses the decoder by the name. Give the file the name that it had in the log dir, such as 00000000000000000000.log.")
     })?;
     let source = DumpedFile::open(path)?;
-    content.check_len(path, source.len)?;
+    format.check_len(path, source.len)?;
     let mut report = DumpReport::new(out, json, name);
     report.row(
         &DumpRow::new("file")
             .with("path", path.to_string_lossy().into_owned())
-            .with("content", content.name())
+            .with("content", format.name())
             .with("bytes", source.len),
     )?;
-    let summary = match content {
-        Content::Segment { base_offset } => {
+    // Each decoder prints its rows, and returns the start of the summary row.
+    let summary = match format {
+        FileFormat::Segment { base_offset } => {
             let kind = DirName::parse(&dir_name)
                 .partition()
                 .and_then(|partition| Coordinator::of(&partition.topic))
                 .map_or(RecordKind::Data, RecordKind::Coordinator);
             dump_batches(&source, base_offset, kind, depth, &mut report)
         }
-        Content::Metadata => dump_batches(&source, None, RecordKind::Metadata, depth, &mut report),
-        Content::Index { base_offset } => offset_index(&source, base_offset, &mut report),
-        Content::TimeIndex { base_offset } => time_index(&source, base_offset, &mut report),
-        Content::TxnIndex => txn_index(&source, &mut report),
-        Content::ProducerSnapshot => producer_snapshot(&source, &mut report),
-        Content::OffsetCheckpoint => offset_checkpoint(&source, path, &mut report),
-        Content::LeaderEpochs => leader_epochs(&source, path, &mut report),
-        Content::MetaProperties => meta_properties(&source, &mut report),
-        Content::Properties => properties(&source, &mut report),
-        Content::PartitionMetadata => partition_metadata(&source, &mut report),
-        Content::CleanShutdown => clean_shutdown(&source, &mut report),
-        Content::QuorumState => quorum_state(&source, &mut report),
+        FileFormat::Metadata => dump_batches(&source, None, RecordKind::Metadata, depth, &mut report),
+        FileFormat::Index { base_offset } => dump_offset_index(&source, base_offset, &mut report),
+        FileFormat::TimeIndex { base_offset } => dump_time_index(&source, base_offset, &mut report),
+        FileFormat::TxnIndex => dump_txn_index(&source, &mut report),
+        FileFormat::ProducerSnapshot => dump_producer_snapshot(&source, &mut report),
+        FileFormat::OffsetCheckpoint => dump_offset_checkpoint(&source, path, &mut report),
+        FileFormat::LeaderEpochs => dump_leader_epochs(&source, path, &mut report),
+        FileFormat::MetaProperties => dump_meta_properties(&source, &mut report),
+        FileFormat::Properties => dump_properties(&source, &mut report),
+        FileFormat::PartitionMetadata => dump_partition_metadata(&source, &mut report),
+        FileFormat::CleanShutdown => dump_clean_shutdown(&source, &mut report),
+        FileFormat::QuorumState => dump_quorum_state(&source, &mut report),
     }?;
     let findings = report.findings;
     let exit = if findings == 0 { Exit::Ok } else { Exit::Findings };
@@ -231,72 +230,70 @@ pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> R
     Ok(exit)
 }
 
-/// Reports the offset index of the segment that begins at `base_offset`.
-fn offset_index(
+fn dump_offset_index(
     source: &DumpedFile,
     base_offset: Option<Offset>,
     report: &mut DumpReport<'_>,
 ) -> Result<DumpRow, OpError> {
     let mut last: Option<offset_index::OffsetEntry> = None;
-    each_entry(source, offset_index::ENTRY_LEN, report, |at, bytes, report| {
+    dump_index_entries(source, offset_index::ENTRY_LEN, report, |position, bytes, report| {
         let Some(entry) = offset_index::decode(bytes).next() else {
             return Ok(());
         };
         report.row(
             &DumpRow::new("index_entry")
-                .with("position", at)
-                .with("offset", absolute(base_offset, entry.relative_offset))
+                .with("position", position)
+                .with("offset", absolute_offset(base_offset, entry.relative_offset))
                 .with("relative_offset", entry.relative_offset)
                 .with("log_position", entry.position),
         )?;
-        let rises =
+        let is_increasing =
             last.is_none_or(|last| entry.relative_offset > last.relative_offset && entry.position > last.position);
-        if !rises || entry.relative_offset < 0 || entry.position < 0 {
-            report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
+        if !is_increasing || entry.relative_offset < 0 || entry.position < 0 {
+            report.finding("index_not_rising", Severity::Warning, position, NOT_INCREASING)?;
         }
         last = Some(entry);
         Ok(())
     })
 }
 
-/// Reports the time index of the segment that begins at `base_offset`.
-fn time_index(
+fn dump_time_index(
     source: &DumpedFile,
     base_offset: Option<Offset>,
     report: &mut DumpReport<'_>,
 ) -> Result<DumpRow, OpError> {
     let mut last: Option<time_index::TimeEntry> = None;
-    each_entry(source, time_index::ENTRY_LEN, report, |at, bytes, report| {
+    dump_index_entries(source, time_index::ENTRY_LEN, report, |position, bytes, report| {
         let Some(entry) = time_index::decode(bytes).next() else {
             return Ok(());
         };
         report.row(
             &DumpRow::new("time_index_entry")
-                .with("position", at)
+                .with("position", position)
                 .with("timestamp", entry.timestamp)
                 .with("timestamp_ms", entry.timestamp.0)
-                .with("offset", absolute(base_offset, entry.relative_offset))
+                .with("offset", absolute_offset(base_offset, entry.relative_offset))
                 .with("relative_offset", entry.relative_offset),
         )?;
-        let rises =
+        let is_increasing =
             last.is_none_or(|last| entry.timestamp > last.timestamp && entry.relative_offset >= last.relative_offset);
-        if !rises || entry.relative_offset < 0 {
-            report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
+        if !is_increasing || entry.relative_offset < 0 {
+            report.finding("index_not_rising", Severity::Warning, position, NOT_INCREASING)?;
         }
         last = Some(entry);
         Ok(())
     })
 }
 
-fn txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let mut last: Option<Offset> = None;
-    each_entry(source, txn_index::ENTRY_LEN, report, |at, bytes, report| {
+    dump_index_entries(source, txn_index::ENTRY_LEN, report, |position, bytes, report| {
         let Some(txn) = txn_index::decode(bytes).next() else {
             return Ok(());
         };
         report.row(
             &DumpRow::new("aborted_txn")
-                .with("position", at)
+                .with("position", position)
                 .with("version", txn.version)
                 .with("producer_id", txn.producer_id.0)
                 .with("first_offset", txn.first_offset)
@@ -305,64 +302,63 @@ fn txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow
         )?;
         if txn.version != txn_index::VERSION {
             let text = format!("The entry has the unknown version {}. Kafka 4.4 would fail to start.", txn.version);
-            report.finding("txn_index_corrupt", Severity::Fatal, at, text)?;
+            report.finding("txn_index_corrupt", Severity::Fatal, position, text)?;
         } else if last.is_some_and(|last| txn.last_offset <= last) {
             let text = "The last offset is not greater than that of the previous entry.";
-            report.finding("txn_index_corrupt", Severity::Warning, at, text)?;
+            report.finding("txn_index_corrupt", Severity::Warning, position, text)?;
         }
         last = Some(txn.last_offset);
         Ok(())
     })
 }
 
-fn absolute(base_offset: Option<Offset>, relative_offset: i32) -> Option<Offset> {
+fn absolute_offset(base_offset: Option<Offset>, relative_offset: i32) -> Option<Offset> {
     base_offset.map(|base| base.plus(i64::from(relative_offset)))
 }
 
-/// Calls `f` with the position and bytes of each entry, and reports trailing zeros and an incomplete last entry.
-///
-/// Returns the summary.
-fn each_entry(
+/// Calls `dump_entry` with the position and bytes of each entry, and reports trailing zeros and an incomplete last
+/// entry. Returns the summary row.
+fn dump_index_entries(
     source: &DumpedFile,
     entry_len: usize,
     report: &mut DumpReport<'_>,
-    mut f: impl FnMut(u64, &[u8], &mut DumpReport<'_>) -> Result<(), OpError>,
+    mut dump_entry: impl FnMut(u64, &[u8], &mut DumpReport<'_>) -> Result<(), OpError>,
 ) -> Result<DumpRow, OpError> {
     let summary = |entries: u64| DumpRow::new("summary").with("entries", entries);
-    let step = entry_len as u64;
-    let whole = source.len - source.len % step;
+    let entry_bytes = entry_len as u64;
+    let entries_end = source.len - source.len % entry_bytes;
     let mut entries = 0_u64;
-    let mut at = 0_u64;
+    let mut position = 0_u64;
     // The end of the last run of zeros, so that each run is searched once.
     let mut zeros_end = 0_u64;
-    while at < whole {
-        let bytes = source.read(at, ENTRIES_AT_ONCE * entry_len)?;
+    while position < entries_end {
+        let bytes = source.read(position, INDEX_ENTRIES_PER_READ * entry_len)?;
         if bytes.len() < entry_len {
             break;
         }
         for entry in bytes.chunks_exact(entry_len) {
             // An entry of zeros ends the index only if nothing but zeros follows: timestamp 0 is a valid first entry.
-            if at >= zeros_end && entry.iter().all(|byte| *byte == 0) {
-                zeros_end = source.first_non_zero(at)?;
+            if position >= zeros_end && entry.iter().all(|byte| *byte == 0) {
+                zeros_end = source.first_non_zero(position)?;
                 if zeros_end == source.len {
-                    let row = DumpRow::new("zeros").with("position", at);
-                    report.row(&row.with("bytes", zeros_end - at))?;
+                    let row = DumpRow::new("zeros").with("position", position);
+                    report.row(&row.with("bytes", zeros_end - position))?;
                     return Ok(summary(entries));
                 }
             }
-            f(at, entry, report)?;
+            dump_entry(position, entry, report)?;
             entries += 1;
-            at += step;
+            position += entry_bytes;
         }
     }
-    if whole < source.len {
-        let text = format!("The file ends with an incomplete entry of {} bytes.", source.len - whole);
-        report.finding("partial_entry", Severity::Warning, whole, text)?;
+    if entries_end < source.len {
+        let text = format!("The file ends with an incomplete entry of {} bytes.", source.len - entries_end);
+        report.finding("partial_entry", Severity::Warning, entries_end, text)?;
     }
     Ok(summary(entries))
 }
 
-fn producer_snapshot(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_producer_snapshot(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let entries = match producer_snapshot::decode(&source.read_all()?) {
         Ok(entries) => entries,
         Err(error) => {
@@ -387,7 +383,7 @@ fn producer_snapshot(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result
     Ok(DumpRow::new("summary").with("producers", entries.len()))
 }
 
-fn offset_checkpoint(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_offset_checkpoint(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let checkpoint = match OffsetCheckpoint::parse(&source.read_all()?) {
         Ok(checkpoint) => checkpoint,
         Err(error) => {
@@ -395,7 +391,7 @@ fn offset_checkpoint(source: &DumpedFile, path: &Path, report: &mut DumpReport<'
                 CheckpointFailure::Io => "Kafka would ignore every entry and take the log dir offline",
                 CheckpointFailure::IllegalArgument => "Kafka would ignore every entry",
             };
-            malformed(&error, path, effect, report)?;
+            report_malformed(&error, path, effect, report)?;
             OffsetCheckpoint::default()
         }
     };
@@ -410,7 +406,7 @@ fn offset_checkpoint(source: &DumpedFile, path: &Path, report: &mut DumpReport<'
     Ok(DumpRow::new("summary").with("entries", checkpoint.entries().len()))
 }
 
-fn leader_epochs(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_leader_epochs(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let entries = match leader_epoch_checkpoint::parse(&source.read_all()?) {
         Ok(entries) => entries,
         Err(error) => {
@@ -418,7 +414,7 @@ fn leader_epochs(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) 
                 CheckpointFailure::Io => "Kafka would take the log dir offline",
                 CheckpointFailure::IllegalArgument => "Kafka would fail to start",
             };
-            malformed(&error, path, effect, report)?;
+            report_malformed(&error, path, effect, report)?;
             vec![]
         }
     };
@@ -428,17 +424,16 @@ fn leader_epochs(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) 
     Ok(DumpRow::new("summary").with("entries", entries.len()))
 }
 
-fn malformed(error: &CheckpointError, path: &Path, effect: &str, report: &mut DumpReport<'_>) -> Result<(), OpError> {
+fn report_malformed(error: &CheckpointError, path: &Path, effect: &str, report: &mut DumpReport<'_>) -> io::Result<()> {
     let text = error.kafka_text(&path.to_string_lossy());
     let severity = match error.failure() {
         CheckpointFailure::Io => Severity::Fatal,
         CheckpointFailure::IllegalArgument => Severity::Warning,
     };
-    report.finding("checkpoint_malformed", severity, 0, format!("{}. {effect}.", text.trim_end_matches('.')))?;
-    Ok(())
+    report.finding("checkpoint_malformed", severity, 0, format!("{}. {effect}.", text.trim_end_matches('.')))
 }
 
-fn meta_properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_meta_properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     match MetaProperties::parse(&source.read_all()?) {
         Ok(meta) => {
             let version = match meta.version {
@@ -460,7 +455,7 @@ fn meta_properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<D
     Ok(DumpRow::new("summary"))
 }
 
-fn properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let properties = match Properties::parse(&source.read_all()?) {
         Ok(properties) => properties,
         Err(error) => {
@@ -469,13 +464,13 @@ fn properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRo
         }
     };
     for property in &properties.entries {
-        let (key, value) = shown_setting(&property.key, &property.value);
+        let (key, value) = redacted_setting(&property.key, &property.value);
         report.row(&DumpRow::new("property").with("line", property.line).with("key", key).with("value", value))?;
     }
     Ok(DumpRow::new("summary").with("entries", properties.entries.len()))
 }
 
-fn partition_metadata(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_partition_metadata(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     match PartitionMetadataFile::parse(&source.read_all()?) {
         Ok(metadata) => report.row(
             &DumpRow::new("partition_metadata")
@@ -492,13 +487,13 @@ fn partition_metadata(source: &DumpedFile, report: &mut DumpReport<'_>) -> Resul
     Ok(DumpRow::new("summary"))
 }
 
-fn clean_shutdown(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_clean_shutdown(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let epoch = parse_broker_epoch(&source.read_all()?);
     report.row(&DumpRow::new("clean_shutdown").with("broker_epoch", epoch))?;
     Ok(DumpRow::new("summary"))
 }
 
-fn quorum_state(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
+fn dump_quorum_state(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     match QuorumState::parse(&source.read_all()?) {
         Ok(state) => report.row(
             &DumpRow::new("quorum_state")
@@ -522,7 +517,7 @@ mod tests {
 
     #[test]
     fn the_name_determines_the_kind_of_a_file() {
-        let of = |name| Content::of(name, "t-0").map(Content::name);
+        let of = |name| FileFormat::from_name(name, "t-0").map(FileFormat::name);
         for (name, content) in [
             ("00000000000000000042.log", Some("segment")),
             ("00000000000000000042.log.deleted", Some("segment")),
@@ -546,6 +541,6 @@ mod tests {
             assert_eq!(of(name), content, "{name}");
         }
         let log = "00000000000000000000.log";
-        assert_eq!(Content::of(log, "__cluster_metadata-0"), Some(Content::Metadata));
+        assert_eq!(FileFormat::from_name(log, "__cluster_metadata-0"), Some(FileFormat::Metadata));
     }
 }

@@ -1,6 +1,6 @@
-//! The help and the arguments of `mirror`.
-//!
-//! The options that name its sources fill a [`MirrorSources`], which knows nothing of clap.
+//! The help and the arguments of `mirror`, which inspects MirrorMaker 2. A *flow* copies one cluster to another. In
+//! `HELP`, `== NAME` begins the help page of a command, and `{mirror}` stands for the shared list of exit codes. The
+//! options that name its sources fill a [`MirrorSources`], which knows nothing of clap.
 
 use std::path::{Path, PathBuf};
 
@@ -180,25 +180,25 @@ pub(crate) struct SourceArgs {
 
 impl From<SourceArgs> for MirrorSources {
     fn from(args: SourceArgs) -> Self {
-        Self { mm2: args.mm2, cluster: args.cluster, facts: args.facts, mm2_version: args.mm2_version }
+        Self { mm2_config: args.mm2, clusters: args.cluster, facts_files: args.facts, mm2_version: args.mm2_version }
     }
 }
 
 fn parse_cluster(text: &str) -> Result<ClusterSource, String> {
-    let form = || "expected ALIAS=DIR[,DIR] or ALIAS=HOST:PORT, such as primary=/data1,/data2".to_owned();
-    let (alias, place) = text.split_once('=').ok_or_else(form)?;
-    let entries: Vec<&str> = place.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
+    let wrong_form = || "expected ALIAS=DIR[,DIR] or ALIAS=HOST:PORT, such as primary=/data1,/data2".to_owned();
+    let (alias, location) = text.split_once('=').ok_or_else(wrong_form)?;
+    let entries: Vec<&str> = location.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
     if alias.trim().is_empty() || entries.is_empty() {
-        return Err(form());
+        return Err(wrong_form());
     }
     // An entry that contains a slash or exists on disk is a directory.
     let is_dir = |entry: &&str| entry.contains('/') || Path::new(entry).is_dir();
-    let at = if !entries.iter().any(is_dir) && Address::parse_list(place).is_ok() {
+    let at = if !entries.iter().any(is_dir) && Address::parse_list(location).is_ok() {
         ClusterLocation::Live(entries.join(","))
     } else {
         ClusterLocation::LogDirs(entries.into_iter().map(PathBuf::from).collect())
     };
-    Ok(ClusterSource { alias: alias.trim().to_owned(), at })
+    Ok(ClusterSource { alias: alias.trim().to_owned(), location: at })
 }
 
 #[cfg(test)]
@@ -210,11 +210,11 @@ mod tests {
         let place = parse_cluster("us-west=/data1, /data2,").unwrap();
         assert_eq!(place.alias, "us-west");
         let dirs = ["/data1", "/data2"].map(PathBuf::from);
-        assert_eq!(place.at, ClusterLocation::LogDirs(dirs.to_vec()));
+        assert_eq!(place.location, ClusterLocation::LogDirs(dirs.to_vec()));
         let live = parse_cluster("b=kafka-1:9092, kafka-2:9092").unwrap();
-        assert_eq!(live.at, ClusterLocation::Live("kafka-1:9092,kafka-2:9092".to_owned()));
+        assert_eq!(live.location, ClusterLocation::Live("kafka-1:9092,kafka-2:9092".to_owned()));
         let odd = parse_cluster("b=data:1/x").unwrap();
-        assert_eq!(odd.at, ClusterLocation::LogDirs(vec!["data:1/x".into()]));
+        assert_eq!(odd.location, ClusterLocation::LogDirs(vec!["data:1/x".into()]));
         for bad in ["/data1", "=/data1", "a=", "a=,"] {
             assert!(parse_cluster(bad).is_err(), "{bad}");
         }

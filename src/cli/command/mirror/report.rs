@@ -1,18 +1,19 @@
 //! Prints what the `mirror` commands share: the findings, the places that each cluster was read from, and JSON lines.
 //!
-//! The field names of the JSON lines must not change. An unknown value is `null`.
+//! A *flow* is the replication from one cluster to another. The field names of the JSON lines must not change, and
+//! their doc comments become `docs/json.md`. An unknown value is `null`.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use serde::Serialize;
 
-use crate::cli::output::{self, Style, dim, group_by, name_some};
-use crate::cli::report::{JsonReport, time};
+use crate::cli::output::{self, Style, abridged_list, dim, group_by};
+use crate::cli::report::{JsonReport, rfc3339_or_none};
 use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
     FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, MirrorClusterFacts, PartitionLag, PositionNote,
-    PositionSource, Translated, Translation, TranslationReason, VersionSource,
+    PositionSource, SyncTranslation, Translation, TranslationReason, VersionSource,
 };
 use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::sources::MirrorInspection;
@@ -30,23 +31,24 @@ const MAX_LISTED: usize = 3;
 pub(super) struct MirrorReport<'a> {
     pub(super) context: &'a Context,
     pub(super) sources: &'a MirrorSources,
-    pub(super) known: &'a MirrorInspection,
+    /// What was read from the clusters, and the flows that were found in it.
+    pub(super) inspection: &'a MirrorInspection,
     pub(super) json: bool,
     pub(super) out: &'a mut dyn Write,
     /// The number of errors and warnings.
-    problems: u64,
-    lines: u64,
+    problem_count: u64,
+    json_line_count: u64,
 }
 
 impl<'a> MirrorReport<'a> {
     pub(super) fn new(
         context: &'a Context,
         sources: &'a MirrorSources,
-        known: &'a MirrorInspection,
+        inspection: &'a MirrorInspection,
         json: bool,
         out: &'a mut dyn Write,
     ) -> Self {
-        Self { context, sources, known, json, out, problems: 0, lines: 0 }
+        Self { context, sources, inspection, json, out, problem_count: 0, json_line_count: 0 }
     }
 
     /// Prints the first JSON line. Text output has none.
@@ -54,13 +56,13 @@ impl<'a> MirrorReport<'a> {
         if !self.json {
             return Ok(());
         }
-        let facts = &self.known.facts;
+        let facts = &self.inspection.facts;
         let run = MirrorRunLine {
             schema: 1,
             krescue_version: env!("CARGO_PKG_VERSION"),
             command,
             now: self.context.now.rfc3339(),
-            host: self.context.host.clone(),
+            host: self.context.host_name.clone(),
             mm2: facts.properties.as_ref().map(|properties| properties.file.clone()),
             clusters: facts.clusters.iter().map(|(alias, cluster)| cluster_line(alias, cluster)).collect(),
         };
@@ -68,19 +70,18 @@ impl<'a> MirrorReport<'a> {
     }
 
     pub(super) fn line(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
-        self.lines += 1;
-        JsonReport::new(self.out).line_of(kind, fields)
+        self.json_line_count += 1;
+        JsonReport::new(self.out).write_line_of_kind(kind, fields)
     }
 
-    /// Prints an empty line and a heading.
     pub(super) fn section(&mut self, title: impl std::fmt::Display) -> io::Result<()> {
         writeln!(self.out, "\n{}", output::heading(title))
     }
 
-    /// Prints the findings as JSON lines, or as text grouped by severity and flow.
+    /// Prints the findings as JSON lines, or as text grouped by severity and flow. They count for the exit code.
     pub(super) fn findings(&mut self, mut findings: Vec<MirrorFinding>) -> io::Result<()> {
         let is_problem = |finding: &&MirrorFinding| finding.severity != FindingLevel::Routine;
-        self.problems += findings.iter().filter(is_problem).count() as u64;
+        self.problem_count += findings.iter().filter(is_problem).count() as u64;
         if self.json {
             return findings.iter().try_for_each(|finding| self.line("finding", finding));
         }
@@ -95,9 +96,9 @@ impl<'a> MirrorReport<'a> {
             let title = format!("{title}{flow} ({})", section.len());
             writeln!(self.out, "\n{}", style.paint(title))?;
             for ((code, next), similar) in group_by(section, |finding| (finding.code, finding.next.clone())) {
-                self.similar_findings(code, similar)?;
+                self.write_similar_findings(code, similar)?;
                 if let Some(next) = next {
-                    output::hanging(self.out, "    Next: ", capitalized(&next))?;
+                    output::hanging_paragraph(self.out, "    Next: ", capitalized(&next))?;
                 }
             }
         }
@@ -105,38 +106,38 @@ impl<'a> MirrorReport<'a> {
     }
 
     /// Prints findings that have the same code and next step. Those with the same text share a line.
-    fn similar_findings(&mut self, code: &str, similar: Vec<MirrorFinding>) -> io::Result<()> {
+    fn write_similar_findings(&mut self, code: &str, similar: Vec<MirrorFinding>) -> io::Result<()> {
         let mut hidden = 0;
         for (index, (text, same)) in group_by(similar, |finding| finding.text.clone()).iter().enumerate() {
             if index >= MAX_LISTED && !output::verbose() {
                 hidden += same.len() as u64;
                 continue;
             }
-            let places = name_some(same.iter().filter_map(|finding| finding.place.as_ref()), MAX_LISTED);
+            let places = abridged_list(same.iter().filter_map(|finding| finding.place.as_ref()), MAX_LISTED);
             let text = if places.is_empty() {
                 finding_sentence(text)
             } else {
                 format!("{places}: {}", finding_sentence(text))
             };
-            output::hanging(self.out, "  - ", format!("{text} {}", dim(format!("[{code}]"))))?;
+            output::hanging_paragraph(self.out, "  - ", format!("{text} {}", dim(format!("[{code}]"))))?;
         }
         if hidden > 0 {
             let text = format!("{} more like this. Show them with --verbose.", count(hidden));
-            output::hanging(self.out, "  - ", dim(text))?;
+            output::hanging_paragraph(self.out, "  - ", dim(text))?;
         }
         Ok(())
     }
 
     /// Prints `findings`, the problems with reading the clusters, and the sources.
     pub(super) fn findings_and_sources(&mut self, mut findings: Vec<MirrorFinding>) -> io::Result<()> {
-        findings.extend(read_problems(&self.known.facts));
+        findings.extend(read_problems(&self.inspection.facts));
         self.findings(findings)?;
         self.print_sources()
     }
 
     /// Prints where the facts come from, with `--verbose` or if some of them are old.
     pub(super) fn print_sources(&mut self) -> io::Result<()> {
-        let facts = &self.known.facts;
+        let facts = &self.inspection.facts;
         let now = self.context.now;
         let mut sources = facts.clusters.values().flat_map(|cluster| &cluster.sources);
         let is_stale = sources.any(|source| now.0.saturating_sub(source.read_at.0) > STALE_MS);
@@ -153,7 +154,7 @@ impl<'a> MirrorReport<'a> {
             }
         }
         self.section("Read from")?;
-        output::fields(self.out, fields)
+        output::write_field_table(self.out, fields)
     }
 
     /// Suggests another `mirror` subcommand on the same sources.
@@ -168,11 +169,10 @@ impl<'a> MirrorReport<'a> {
 
     /// Prints the last JSON line and returns the exit code.
     pub(super) fn end(mut self) -> Result<Exit, OpError> {
-        let exit = if self.problems > 0 { Exit::Findings } else { Exit::Ok };
+        let exit = if self.problem_count > 0 { Exit::Findings } else { Exit::Ok };
         if self.json {
-            let summary =
-                MirrorSummaryLine { exit: exit.code(), findings: self.problems, lines: self.lines, cause: None };
-            self.line("summary", &summary)?;
+            let Self { problem_count: findings, json_line_count: lines, .. } = self;
+            self.line("summary", &MirrorSummaryLine { exit: exit.code(), findings, lines, cause: None })?;
         }
         Ok(exit)
     }
@@ -217,7 +217,7 @@ fn cluster_line(alias: &str, cluster: &MirrorClusterFacts) -> ClusterLine {
         host: source.host.clone(),
         places: source.places.clone(),
         node_id: source.node_id,
-        read_at: time(source.read_at),
+        read_at: rfc3339_or_none(source.read_at),
         live: source.live,
     });
     ClusterLine { alias: alias.to_owned(), cluster_id: cluster.cluster_id.clone(), sources: sources.collect() }
@@ -264,14 +264,14 @@ pub(crate) struct FlowLine {
 
 impl FlowLine {
     pub(crate) fn new(flow: &Flow, status: &FlowStatus, rate: Option<FlowRate>, source: VersionSource) -> Self {
-        let (behind, unknown) = status.behind();
-        let is_known = status.partitions.len() > unknown;
+        let (behind, unknown_count) = status.total_lag_and_unknown_count();
+        let has_known_lag = status.partitions.len() > unknown_count;
         Self {
             flow: flow.name.to_string(),
             source: flow.name.source.clone(),
             target: flow.name.target.clone(),
             state: flow.state,
-            settings: match flow.origin {
+            settings: match flow.config_origin {
                 FlowConfigOrigin::File(_) => "file",
                 FlowConfigOrigin::Connectors { .. } => "connectors",
                 FlowConfigOrigin::Defaults => "defaults",
@@ -279,16 +279,16 @@ impl FlowLine {
             mm2_version: flow.version.to_string(),
             mm2_version_source: source.to_string(),
             mm2_version_known: source.is_known(),
-            topics: status.copied_topics() as u64,
+            topics: status.copied_topic_count() as u64,
             partitions: status.partitions.len() as u64,
-            behind: is_known.then_some(behind),
-            behind_unknown: unknown as u64,
-            last_sync: status.last_sync.and_then(time),
-            last_checkpoint: status.last_checkpoint.and_then(time),
-            heartbeat: status.heartbeat.and_then(time),
-            task_state: status.task_state().map(|task| task.state.to_ascii_lowercase()),
-            workers: status.workers.map(|count| count as u64),
-            hops: status.hops.clone(),
+            behind: has_known_lag.then_some(behind),
+            behind_unknown: unknown_count as u64,
+            last_sync: status.last_sync_at.and_then(rfc3339_or_none),
+            last_checkpoint: status.last_checkpoint_at.and_then(rfc3339_or_none),
+            heartbeat: status.copied_heartbeat_at.and_then(rfc3339_or_none),
+            task_state: status.worst_task_status().map(|task| task.state.to_ascii_lowercase()),
+            workers: status.worker_count.map(|count| count as u64),
+            hops: status.hops_by_cluster.clone(),
             lag_trend: rate.map(|rate| rate.trend()),
             written_per_s: rate.map(|rate| rate.written_per_min.div_ceil(60)),
             copied_per_s: rate.map(|rate| rate.copied_per_min.div_ceil(60)),
@@ -353,23 +353,23 @@ impl MirroredPartitionLine {
             topic: lag.topic.clone(),
             remote_topic: lag.remote_topic.clone(),
             partition: lag.partition,
-            source_start_offset: start(lag.source),
-            source_end_offset: end(lag.source),
-            target_start_offset: start(lag.target),
-            target_end_offset: end(lag.target),
-            position: number(lag.position),
+            source_start_offset: start(lag.source_range),
+            source_end_offset: end(lag.source_range),
+            target_start_offset: start(lag.target_range),
+            target_end_offset: end(lag.target_range),
+            position: number(lag.connect_position),
             last_sync_upstream: lag.last_sync.map(|pair| pair.upstream.0),
             last_sync_downstream: lag.last_sync.map(|pair| pair.downstream.0),
-            copied_offset: number(lag.copied),
-            behind: lag.behind,
-            behind_at_most: lag.behind_at_most,
-            headroom: lag.headroom,
-            headroom_bytes: lag.retention.bytes,
-            overtaken_at: lag.retention.first().and_then(|(at, _)| time(at)),
-            overtaken_by: lag.retention.first().map(|(_, by)| by.label()),
-            overtaken_assumed: lag.retention.is_assumed(),
-            newest_copied: lag.newest_copied.and_then(time),
-            newest_written: lag.newest_written.and_then(time),
+            copied_offset: number(lag.last_copied),
+            behind: lag.lag_records,
+            behind_at_most: lag.max_lag_records,
+            headroom: lag.headroom_offsets,
+            headroom_bytes: lag.retention_headroom.bytes_left,
+            overtaken_at: lag.retention_headroom.first_deletion().and_then(|(at, _)| rfc3339_or_none(at)),
+            overtaken_by: lag.retention_headroom.first_deletion().map(|(_, by)| by.label()),
+            overtaken_assumed: lag.retention_headroom.is_assumed(),
+            newest_copied: lag.newest_target_timestamp.and_then(rfc3339_or_none),
+            newest_written: lag.newest_source_timestamp.and_then(rfc3339_or_none),
         }
     }
 }
@@ -403,8 +403,8 @@ pub(crate) struct TranslationLine {
 
 impl TranslationLine {
     pub(crate) fn new(flow: String, translation: &Translation) -> Self {
-        let pair = match translation.translated {
-            Some(Translated::At { pair, .. } | Translated::TooOld { oldest: pair }) => Some(pair),
+        let sync = match translation.by_syncs {
+            Some(SyncTranslation::FromSync { pair, .. } | SyncTranslation::TooOld { oldest: pair }) => Some(pair),
             _ => None,
         };
         Self {
@@ -412,30 +412,30 @@ impl TranslationLine {
             group: translation.group.clone(),
             topic: translation.topic.clone(),
             partition: translation.partition,
-            upstream: translation.upstream.0,
-            downstream: translation.downstream.map(|offset| offset.0),
+            upstream: translation.source_commit.0,
+            downstream: translation.target_offset.map(|offset| offset.0),
             remote_topic: translation.remote_topic.clone(),
-            committed_at: translation.committed_at.and_then(time),
-            why: why_code(translation.why),
-            sync_upstream: pair.map(|pair| pair.upstream.0),
-            sync_downstream: pair.map(|pair| pair.downstream.0),
+            committed_at: translation.committed_at.and_then(rfc3339_or_none),
+            why: reason_code(translation.reason),
+            sync_upstream: sync.map(|sync| sync.upstream.0),
+            sync_downstream: sync.map(|sync| sync.downstream.0),
             checkpoint_upstream: translation.checkpoint.as_ref().map(|checkpoint| checkpoint.upstream.0),
             checkpoint_downstream: translation.checkpoint.as_ref().map(|checkpoint| checkpoint.downstream.0),
-            read_again: translation.read_again,
+            read_again: translation.max_replayed,
         }
     }
 }
 
-fn why_code(why: TranslationReason) -> &'static str {
+fn reason_code(why: TranslationReason) -> &'static str {
     match why {
         TranslationReason::Exact => "exact",
-        TranslationReason::BehindSync(_) => "behind_sync",
+        TranslationReason::AfterSync(_) => "behind_sync",
         TranslationReason::CheckpointStays => "checkpoint_stays",
         TranslationReason::TooOld => "too_old",
         TranslationReason::NoSync => "no_sync",
         TranslationReason::SyncsUnknown => "syncs_unknown",
-        TranslationReason::NotEmitted => "not_emitted",
-        TranslationReason::TakenOver => "taken_over",
+        TranslationReason::CheckpointsDisabled => "not_emitted",
+        TranslationReason::WrittenUntranslated => "taken_over",
     }
 }
 
@@ -472,18 +472,18 @@ impl PositionLine {
             topic: position.topic.clone(),
             remote_topic: position.remote_topic.clone(),
             partition: position.partition,
-            upstream: number(position.upstream),
-            committed_at: position.committed_at.and_then(time),
+            upstream: number(position.source_commit),
+            committed_at: position.committed_at.and_then(rfc3339_or_none),
             target_commit: number(position.target_commit),
-            checkpoint: number(position.checkpoint),
-            position: number(position.position),
-            reported_by: position.source.map(|source| match source {
+            checkpoint: number(position.checkpoint_offset),
+            position: number(position.resume_offset),
+            reported_by: position.resume_offset_source.map(|source| match source {
                 PositionSource::TargetCommit => "target_commit",
                 PositionSource::Checkpoint => "checkpoint",
                 PositionSource::Translation => "translation",
                 PositionSource::AllSyncs => "all_syncs",
             }),
-            read_again: position.read_again,
+            read_again: position.max_replayed,
             notes: position.notes.iter().copied().map(note_code).collect(),
         }
     }
@@ -491,7 +491,7 @@ impl PositionLine {
 
 fn note_code(note: PositionNote) -> &'static str {
     match note {
-        PositionNote::Active => "active",
+        PositionNote::ActiveOnTarget => "active",
         PositionNote::Rewound => "rewound",
         PositionNote::TargetAhead => "target_ahead",
         PositionNote::BeyondEnd => "beyond_end",

@@ -16,12 +16,12 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::commands::kafka_options;
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
-use crate::ops::retention::compaction::{KeyReader, dir_of};
+use crate::ops::retention::compaction::{KeyReader, partition_dir};
 use crate::ops::{Context, OpError};
 use crate::plan::retention::compacted_size::{CompactedSize, KeyBytes, is_compacted};
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
 use crate::present::retention::advice::{
-    BarSection, CompactedLog, GLYPHS, RetentionAdvice, key_sections, keys_summary, part_sections,
+    BAR_GLYPHS, BarSection, CompactedLog, RetentionAdvice, key_sections, keys_summary, part_sections,
 };
 use crate::present::text;
 use crate::terms::Order;
@@ -58,25 +58,20 @@ struct ExplainedStep {
 }
 
 impl Explanation {
-    /// Returns the explanation of a partition that was judged by its own limits, if it needs one.
-    pub(crate) fn of(context: &Context, read: &HostLogs, log: &RetainedLog, judged: &LogRetention) -> Option<Self> {
-        Some(Self::new(context, RetentionAdvice::of(log, judged, &read.settings, read.host.now)?))
-    }
-
     pub(super) fn new(context: &Context, advice: RetentionAdvice) -> Self {
         let options = planning_options(context);
-        let client = kafka_options(context, context.bootstrap.as_deref().unwrap_or("HOST:PORT"));
+        let kafka_tool_options = kafka_options(context, context.bootstrap.as_deref().unwrap_or("HOST:PORT"));
         let steps = advice
             .steps
             .into_iter()
-            .map(|step| ExplainedStep { command: step.command(&options, &client), text: step.text });
+            .map(|step| ExplainedStep { command: step.command(&options, &kafka_tool_options), text: step.text });
         Self { cause: advice.name, bytes: advice.bytes, text: advice.cause, steps: steps.collect() }
     }
 
     pub(super) fn write_body(&self, out: &mut dyn Write) -> io::Result<()> {
         output::paragraph(out, 2, &self.text)?;
         for step in &self.steps {
-            output::hanging(out, "  - ", &step.text)?;
+            output::hanging_paragraph(out, "  - ", &step.text)?;
             if let Some(command) = &step.command {
                 writeln!(out, "      {}", output::command(command))?;
             }
@@ -90,9 +85,9 @@ impl Explanation {
 pub(crate) struct KeyCounts(BTreeMap<PathBuf, KeyBytes>);
 
 impl KeyCounts {
-    /// Reads the keys of all compacted partitions in `read`. One that cannot be counted gets a finding there.
-    pub(crate) fn read(context: &Context, host: &Host, read: &mut HostLogs) -> Result<Self, OpError> {
-        let logs: Vec<_> = read.host.logs.iter().filter(|log| is_compacted(log)).collect();
+    /// Reads the keys of all compacted partitions in `host_logs`. One that cannot be counted gets a finding there.
+    pub(crate) fn read(context: &Context, host: &Host, host_logs: &mut HostLogs) -> Result<Self, OpError> {
+        let logs: Vec<_> = host_logs.host.logs.iter().filter(|log| is_compacted(log)).collect();
         if logs.is_empty() {
             let problem = "--keys reads compacted partitions, and none of these is known to be compacted";
             let hint =
@@ -101,38 +96,38 @@ impl KeyCounts {
         }
         let reader = KeyReader::new(context, host.broker_state.is_down(), Arc::default());
         let mut counts = Self::default();
-        let due = Mutex::new(Instant::now() + status_line::delay());
+        let next_update_at = Mutex::new(Instant::now() + status_line::first_update_delay());
         for (number, log) in (1..).zip(&logs) {
-            let show = |percent| {
-                let mut due = due.lock().unwrap_or_else(PoisonError::into_inner);
-                if Instant::now() >= *due {
-                    *due = Instant::now() + status_line::interval();
+            let show_progress = |percent| {
+                let mut next_update_at = next_update_at.lock().unwrap_or_else(PoisonError::into_inner);
+                if Instant::now() >= *next_update_at {
+                    *next_update_at = Instant::now() + status_line::update_interval();
                     let name = &log.facts.dir_name;
                     status_line::show(&format!("Reading the keys of {name} ({number} of {}): {percent}%", logs.len()));
                 }
             };
-            match reader.read(&log.facts, &show) {
+            match reader.read(&log.facts, &show_progress) {
                 Ok(keys) => {
-                    counts.0.insert(dir_of(&log.facts), keys);
+                    counts.0.insert(partition_dir(&log.facts), keys);
                 }
                 Err(error) => {
                     let text = format!("The keys were not counted: {}", text::with_period(&error.to_string()));
                     let finding = Finding::new(FindingCode::NotLookedAt, Severity::Warning, text);
-                    read.findings.push((Some(dir_of(&log.facts)), finding));
+                    host_logs.findings.push((Some(partition_dir(&log.facts)), finding));
                 }
             }
         }
         Ok(counts)
     }
 
-    fn of(&self, log: &RetainedLog) -> Option<KeyBytes> {
-        self.0.get(&dir_of(&log.facts)).copied()
+    fn get(&self, log: &RetainedLog) -> Option<KeyBytes> {
+        self.0.get(&partition_dir(&log.facts)).copied()
     }
 
     /// Writes the sums of each topic that was read, the most to free first.
     pub(crate) fn write_topics(&self, out: &mut dyn Write, host: &HostRetention) -> io::Result<()> {
         let mut topics: BTreeMap<&str, (u64, KeyBytes)> = BTreeMap::new();
-        for (log, keys) in host.logs.iter().filter_map(|log| Some((log, self.of(log)?))) {
+        for (log, keys) in host.logs.iter().filter_map(|log| Some((log, self.get(log)?))) {
             let (partitions, sum) = topics.entry(&log.facts.topic_partition.topic).or_default();
             *partitions += 1;
             sum.live += keys.live;
@@ -180,19 +175,19 @@ impl CompactionReport {
     /// Returns `None` unless the partition is known to be compacted.
     pub(crate) fn of(
         context: &Context,
-        read: &HostLogs,
+        host_logs: &HostLogs,
         log: &RetainedLog,
-        judged: &LogRetention,
+        verdicts: &LogRetention,
         keys: &KeyCounts,
     ) -> Option<Self> {
-        let keys = keys.of(log);
-        let size = CompactedSize::of(log, judged)?.with_keys(keys);
-        let compacted = CompactedLog { host: &read.host, log, judged, size: &size };
+        let keys = keys.get(log);
+        let size = CompactedSize::explain(log, verdicts)?.with_keys(keys);
+        let compacted = CompactedLog { host: &host_logs.host, log, verdicts, size: &size };
         Some(Self {
             cleaned_bytes: size.parts.cleaned,
             dirty_bytes: size.parts.dirty,
             active_bytes: size.parts.active,
-            kept_share: log.limits.evidence.kept.and_then(|kept| kept.of_offsets),
+            kept_share: log.limits.evidence.kept_share.and_then(|kept| kept.offset_share),
             causes: compacted.causes().into_iter().map(|advice| Explanation::new(context, advice)).collect(),
             keys,
             parts: part_sections(size.parts),
@@ -204,7 +199,6 @@ impl CompactionReport {
         self.keys.is_some() || self.cleaned_bytes + self.dirty_bytes + self.active_bytes >= MIN_LARGE_BYTES
     }
 
-    /// Writes the bars and the causes below the tables.
     pub(crate) fn write(&self, out: &mut dyn Write, log: &RetainedLog) -> io::Result<()> {
         if log.facts.bytes() == 0 {
             return Ok(());
@@ -222,21 +216,21 @@ impl CompactionReport {
 
 fn write_bar(out: &mut dyn Write, label: &str, sections: [BarSection; 3]) -> io::Result<()> {
     let lengths = text::share_cells(&sections.map(|section| section.bytes), BAR_CELLS);
-    let bar: String = GLYPHS.iter().zip(lengths).map(|(glyph, length)| glyph.to_string().repeat(length)).collect();
+    let bar: String = BAR_GLYPHS.iter().zip(lengths).map(|(glyph, length)| glyph.to_string().repeat(length)).collect();
     let legend: Vec<_> =
-        GLYPHS.iter().zip(sections).map(|(glyph, section)| format!("{glyph} {}", section.label())).collect();
+        BAR_GLYPHS.iter().zip(sections).map(|(glyph, section)| format!("{glyph} {}", section.label())).collect();
     writeln!(out, "  {label:5}  {bar:width$}  {}", legend.join("  "), width = usize::from(BAR_CELLS))
 }
 
 /// Returns the index of the largest partition of each compacted topic that takes much of the host.
 pub(crate) fn large_partitions(host: &HostRetention) -> Vec<usize> {
-    let bytes = |number: &usize| host.logs.get(*number).map_or(0, |log| log.facts.bytes());
+    let bytes = |index: &usize| host.logs.get(*index).map_or(0, |log| log.facts.bytes());
     let mut topics: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (number, log) in host.logs.iter().enumerate().filter(|(_, log)| is_compacted(log)) {
-        topics.entry(&log.facts.topic_partition.topic).or_default().push(number);
+    for (index, log) in host.logs.iter().enumerate().filter(|(_, log)| is_compacted(log)) {
+        topics.entry(&log.facts.topic_partition.topic).or_default().push(index);
     }
-    let all: u64 = host.logs.iter().map(|log| log.facts.bytes()).sum();
-    let least = (all / LARGE_DIVISOR).max(MIN_LARGE_BYTES);
-    let large = topics.into_values().filter(|numbers| numbers.iter().map(bytes).sum::<u64>() >= least);
-    large.filter_map(|numbers| numbers.into_iter().max_by_key(bytes)).collect()
+    let host_bytes: u64 = host.logs.iter().map(|log| log.facts.bytes()).sum();
+    let min_bytes = (host_bytes / LARGE_DIVISOR).max(MIN_LARGE_BYTES);
+    let large = topics.into_values().filter(|indexes| indexes.iter().map(bytes).sum::<u64>() >= min_bytes);
+    large.filter_map(|indexes| indexes.into_iter().max_by_key(bytes)).collect()
 }

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::explanation::{CompactionReport, Explanation};
-use crate::cli::report::path;
+use crate::cli::report::lossy_path;
 use crate::metadata::SettingsTable;
 use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{
@@ -149,21 +149,19 @@ pub(crate) struct OverriddenLine {
 }
 
 pub(crate) fn setting_lines<'a>(table: &SettingsTable, topic: &'a str) -> Vec<SettingLine<'a>> {
-    let settings = table.of(topic).into_iter();
-    settings
-        .map(|of| SettingLine {
-            topic,
-            key: of.name,
-            value: of.in_force.value,
-            source: of.in_force.source.to_string(),
-            source_key: of.in_force.key,
-            behind: of
-                .behind
-                .into_iter()
-                .map(|of| OverriddenLine { value: of.value, source: of.source.to_string(), source_key: of.key })
-                .collect(),
-        })
-        .collect()
+    let lines = table.topic_settings(topic).into_iter().map(|setting| SettingLine {
+        topic,
+        key: setting.name,
+        value: setting.effective.value,
+        source: setting.effective.source.to_string(),
+        source_key: setting.effective.key,
+        behind: setting
+            .overridden
+            .into_iter()
+            .map(|lower| OverriddenLine { value: lower.value, source: lower.source.to_string(), source_key: lower.key })
+            .collect(),
+    });
+    lines.collect()
 }
 
 /// What retention does with a segment or a stale file.
@@ -208,21 +206,21 @@ pub(crate) struct JudgedLine<'a> {
 
 pub(crate) fn log_line<'a>(
     log: &'a RetainedLog,
-    judged: &LogRetention,
+    verdicts: &LogRetention,
     sources: &FactSources,
     explanation: Option<Explanation>,
     compaction: Option<CompactionReport>,
 ) -> RetentionLine<'a> {
     let facts = &log.facts;
-    let source = |was_asked: bool, fallback: &'static str| if was_asked { "broker" } else { fallback };
-    let topic = &facts.topic_partition.topic;
+    let has_reported_start = sources.log_starts.contains(&facts.topic_partition);
     let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
     RetentionLine {
-        dir: path(&facts.log_dir),
+        dir: lossy_path(&facts.log_dir),
         dir_name: &facts.dir_name,
         topic: &facts.topic_partition.topic,
         partition: facts.topic_partition.partition,
-        cleanup_policy: match retention::policy(log.limits.policy) {
+        cleanup_policy: match retention::policy_text(log.limits.policy) {
+            // The text for people puts an empty policy in quotes.
             "\"\"" => "",
             other => other,
         },
@@ -230,12 +228,12 @@ pub(crate) fn log_line<'a>(
         retention_ms_source: log.time_setting().source.to_string(),
         retention_bytes: log.limits.retention_bytes,
         retention_bytes_source: log.size_setting().source.to_string(),
-        retention_known: log.limits.evidence.is_sufficient(),
+        retention_known: log.limits.evidence.are_limits_known(),
         ignored_limits: IgnoredLimits::of(log).names(),
         tiered: log.limits.may_be_tiered(),
         uploaded_until: number(log.limits.evidence.uploaded_until),
         log_start_offset: facts.log_start_offset.0,
-        log_start_offset_after: judged.log_start_offset.0,
+        log_start_offset_after: verdicts.log_start_offset.0,
         log_end_offset: number(facts.log_end_offset),
         high_watermark: number(facts.high_watermark.offset()),
         high_watermark_source: match facts.high_watermark {
@@ -244,25 +242,27 @@ pub(crate) fn log_line<'a>(
             HighWatermark::Checkpoint(_) => Some("checkpoint"),
             HighWatermark::Unknown => None,
         },
-        log_start_offset_source: source(sources.log_starts.contains(&facts.topic_partition), "checkpoint"),
+        log_start_offset_source: if has_reported_start { "broker" } else { "checkpoint" },
         settings_source: if log.limits.evidence.from_other_brokers {
             "other_brokers"
+        } else if sources.settings.contains(&facts.topic_partition.topic) {
+            "broker"
         } else if sources.from_zookeeper && sources.metadata.is_some() {
-            source(sources.settings.contains(topic), "zookeeper")
+            "zookeeper"
         } else {
-            source(sources.settings.contains(topic), "files")
+            "files"
         },
         asked_at: sources.asked.map(Timestamp::rfc3339),
-        rolls_at: number(judged.rolls_at),
-        active_rolls_at: judged.active_rolls_at.map(Timestamp::rfc3339),
-        active_rolls_from: judged.active_rolls_from.map(Timestamp::rfc3339),
-        dirty_ratio: judged.dirty.map(|dirty| dirty.ratio),
-        dirty_bytes: judged.dirty.map(|dirty| dirty.dirty_bytes),
-        clean_bytes: judged.dirty.map(|dirty| dirty.clean_bytes),
-        dirty_offsets: judged.dirty.map(|dirty| dirty.dirty_offsets),
+        rolls_at: number(verdicts.rolls_at),
+        active_rolls_at: verdicts.active_rolls_at.map(Timestamp::rfc3339),
+        active_rolls_from: verdicts.active_rolls_from.map(Timestamp::rfc3339),
+        dirty_ratio: verdicts.dirty.map(|dirty| dirty.ratio),
+        dirty_bytes: verdicts.dirty.map(|dirty| dirty.dirty_bytes),
+        clean_bytes: verdicts.dirty.map(|dirty| dirty.clean_bytes),
+        dirty_offsets: verdicts.dirty.map(|dirty| dirty.dirty_offsets),
         cleaner_map_keys: log.limits.cleaner_map_keys,
-        dense: judged.dirty.map(|dirty| dirty.is_dense),
-        passed_over: judged.dirty.map(|dirty| dirty.is_passed_over),
+        dense: verdicts.dirty.map(|dirty| dirty.is_dense),
+        passed_over: verdicts.dirty.map(|dirty| dirty.is_passed_over),
         cleaner_gave_up: log.gave_up.as_ref().map(|gave_up| {
             let cause = gave_up.cause.as_deref().unwrap_or("no cause is logged");
             format!("{}: {cause}", gave_up.at)
@@ -271,7 +271,7 @@ pub(crate) fn log_line<'a>(
         leads: log.leads,
         explanation,
         compaction,
-        totals: judged.totals.into(),
+        totals: verdicts.totals.into(),
     }
 }
 
@@ -279,14 +279,14 @@ pub(crate) fn log_line<'a>(
 pub(crate) fn segment_lines<'a>(
     host: &HostRetention,
     log: &'a RetainedLog,
-    judged: &'a LogRetention,
+    verdicts: &'a LogRetention,
 ) -> impl Iterator<Item = JudgedLine<'a>> {
     let facts = &log.facts;
     let now = host.now;
     let is_served = host.is_served;
-    let segments = facts.segments.iter().zip(&judged.segments).enumerate();
-    let segments = segments.map(move |(index, (segment, of))| JudgedLine {
-        dir: path(&facts.log_dir),
+    let segments = facts.segments.iter().zip(&verdicts.segments).enumerate();
+    let segments = segments.map(move |(index, (segment, retention))| JudgedLine {
+        dir: lossy_path(&facts.log_dir),
         dir_name: &facts.dir_name,
         topic: &facts.topic_partition.topic,
         partition: facts.topic_partition.partition,
@@ -301,47 +301,47 @@ pub(crate) fn segment_lines<'a>(
             TimeSource::Batches => "batches",
             TimeSource::FileTime => "file_time",
         }),
-        verdict: of.verdict,
-        reason: of.reason,
-        also: of.also,
-        over_ms: of.over_ms,
-        over_bytes: of.over_bytes,
-        changes_at: of.changes_at.map(Timestamp::rfc3339),
-        held_by: of.held_by.map(|offset| offset.0),
+        verdict: retention.verdict,
+        reason: retention.reason,
+        also: retention.also,
+        over_ms: retention.over_ms,
+        over_bytes: retention.over_bytes,
+        changes_at: retention.changes_at.map(Timestamp::rfc3339),
+        held_by: retention.held_by.map(|offset| offset.0),
         renamed_at: None,
         unlinked_at: None,
         text: None,
     });
-    let leftovers = facts.leftovers.iter();
-    segments.chain(leftovers.map(move |of| stale_file_line(log, of, now, is_served)))
+    segments.chain(facts.leftovers.iter().map(move |file| stale_file_line(log, file, now, is_served)))
 }
 
-fn stale_file_line<'a>(log: &'a RetainedLog, of: &StaleSegment, now: Timestamp, is_served: bool) -> JudgedLine<'a> {
+fn stale_file_line<'a>(log: &'a RetainedLog, file: &StaleSegment, now: Timestamp, is_served: bool) -> JudgedLine<'a> {
     let facts = &log.facts;
     let delay = log.config.file_delete_delay_ms.value;
-    let unlinked = Timestamp(of.changed_at.0.saturating_add(delay));
-    let has_timer = of.kind == StaleSegmentKind::Deleted && is_served && unlinked >= now;
+    let unlinks_at = Timestamp(file.changed_at.0.saturating_add(delay));
+    // Only a running broker has a timer that deletes a `.deleted` file, `file.delete.delay.ms` after the rename.
+    let has_timer = file.kind == StaleSegmentKind::Deleted && is_served && unlinks_at >= now;
     JudgedLine {
-        dir: path(&facts.log_dir),
+        dir: lossy_path(&facts.log_dir),
         dir_name: &facts.dir_name,
         topic: &facts.topic_partition.topic,
         partition: facts.topic_partition.partition,
-        base_offset: of.base_offset.map(|offset| offset.0),
+        base_offset: file.base_offset.map(|offset| offset.0),
         next_offset: None,
-        bytes: of.bytes,
-        allocated: of.allocated,
-        freed: of.allocated,
+        bytes: file.bytes,
+        allocated: file.allocated,
+        freed: file.allocated,
         largest_timestamp: None,
         timestamp_source: None,
         verdict: RetentionVerdict::Leftover,
-        reason: of.kind.reason(),
+        reason: file.kind.reason(),
         also: None,
         over_ms: None,
         over_bytes: None,
         changes_at: None,
         held_by: None,
-        renamed_at: Some(of.changed_at.rfc3339()),
-        unlinked_at: has_timer.then(|| unlinked.rfc3339()),
-        text: Some(retention::leftover(log, of, now, is_served)),
+        renamed_at: Some(file.changed_at.rfc3339()),
+        unlinked_at: has_timer.then(|| unlinks_at.rfc3339()),
+        text: Some(retention::stale_file_text(log, file, now, is_served)),
     }
 }

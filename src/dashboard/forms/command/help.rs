@@ -1,10 +1,10 @@
-//! The names and descriptions of the commands.
+//! The names and descriptions of the `:` commands, for the help and the completion.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CommandHelp {
     pub name: &'static str,
     pub arguments: &'static str,
-    pub does: &'static str,
+    pub description: &'static str,
 }
 
 impl CommandHelp {
@@ -14,8 +14,8 @@ impl CommandHelp {
     }
 }
 
-const fn help(name: &'static str, arguments: &'static str, does: &'static str) -> CommandHelp {
-    CommandHelp { name, arguments, does }
+const fn help(name: &'static str, arguments: &'static str, description: &'static str) -> CommandHelp {
+    CommandHelp { name, arguments, description }
 }
 
 /// The commands, in the order in which they are listed.

@@ -1,4 +1,4 @@
-//! The typed command and its completions.
+//! The state of the `:` command line: the typed command, its completions and its error.
 
 use tui_input::Input;
 
@@ -6,8 +6,8 @@ use tui_input::Input;
 pub(crate) struct CommandInput {
     pub input: Input,
     /// The completions, as whole lines.
-    pub candidates: Vec<String>,
+    pub completions: Vec<String>,
     /// The completion that Tab inserted last.
-    pub picked: Option<usize>,
+    pub selected: Option<usize>,
     pub error: Option<String>,
 }

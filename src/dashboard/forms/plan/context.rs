@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use super::state::{CheckedChange, PlanDialog, TemporaryChange};
+use super::state::{CheckedAdminPlan, PlanDialog, RestorableChange};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::retention::outcome::tries_limits;
+use crate::dashboard::forms::retention::outcome::deletes_by_typed_limits;
 use crate::dashboard::forms::route::limits;
-use crate::dashboard::forms::state::DialogsView;
+use crate::dashboard::forms::state::DialogsState;
 use crate::dashboard::state::State;
-use crate::dashboard::state::world::ShownPlan;
+use crate::dashboard::state::world::CurrentPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::{AdminChange, AdminPlan, BrokerResult, NothingFreed};
 use crate::present::account;
@@ -19,81 +19,82 @@ use crate::present::review::ReviewContext;
 
 impl State {
     /// Returns the plan of the dialog on top, if it changes the running cluster.
-    pub(crate) fn shown_change(&self) -> Option<Arc<CheckedChange>> {
-        self.view.plan_dialog()?.change.clone()
+    pub(crate) fn admin_plan_on_screen(&self) -> Option<Arc<CheckedAdminPlan>> {
+        self.view.plan_dialog()?.admin_plan.clone()
     }
 
-    /// Returns the changes in effect that the operator should restore from this dashboard.
-    pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
-        self.world.changes.all.iter().filter(|change| {
+    /// Returns the changes in effect that the operator should restore from this dashboard. One that only raises limits
+    /// is left out, because restoring it would delete records.
+    pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &RestorableChange> {
+        self.world.active_changes.all.iter().filter(|change| {
             !change.plan.only_keeps_more()
-                && self.world.changes.lasting.iter().all(|lasting| lasting.plan != change.plan)
+                && self.world.active_changes.lasting.iter().all(|lasting| lasting.plan != change.plan)
                 && !self.world.is_of_another_cluster(change)
         })
     }
 
-    /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
-    pub(crate) fn may_last(&self, plan: &AdminPlan) -> bool {
-        let is_free = |part: &AdminChange| {
+    /// Checks whether `plan` may be lasting. It may not if restoring an emergency setting of its topic would undo it.
+    /// Two changes of one topic have the same `keep_request`.
+    pub(crate) fn can_be_lasting(&self, plan: &AdminPlan) -> bool {
+        let has_no_emergency_setting = |part: &AdminChange| {
             part.topic().is_some()
                 && self.emergency_settings().all(|setting| setting.plan.keep_request() != part.keep_request())
         };
-        plan.parts().iter().any(AdminChange::is_temporary) && plan.parts().iter().all(is_free)
+        plan.parts().iter().any(AdminChange::is_temporary) && plan.parts().iter().all(has_no_emergency_setting)
     }
 
     /// Returns the changes in effect that were made together with `change`, including itself.
-    pub(crate) fn made_with<'a>(&'a self, change: &'a AdminChange) -> &'a [AdminChange] {
-        let parts = self.world.changes.combined.iter().find(|parts| parts.contains(change));
+    pub(crate) fn changes_made_with<'a>(&'a self, change: &'a AdminChange) -> &'a [AdminChange] {
+        let parts = self.world.active_changes.multi_topic_plans.iter().find(|parts| parts.contains(change));
         parts.map_or(std::slice::from_ref(change), Vec::as_slice)
     }
 
     /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
-    pub(crate) fn may_keep(&self, dialog: &PlanDialog) -> bool {
+    pub(crate) fn can_keep_change(&self, dialog: &PlanDialog) -> bool {
         let Some(plan) = dialog.single_change() else { return false };
         matches!(dialog.outcome, Some(Ok(_)))
             && plan.is_temporary()
-            && self.world.changes.lasting.iter().all(|lasting| lasting.plan != *plan)
+            && self.world.active_changes.lasting.iter().all(|lasting| lasting.plan != *plan)
     }
 
-    /// Summarizes what a change has freed so far.
     pub(crate) fn freed_summary(&self, freeing: &Freeing) -> String {
-        freeing::freed_summary(freeing, self.view.dialogs.results_of(freeing), self.now)
+        freeing::freed_summary(freeing, self.view.dialogs.broker_results_of(freeing), self.now)
     }
 
-    /// Returns the result of the plan in `dialog`, whose apply reported `done`.
+    /// Returns the kind, the label and the text of each result line. `done` is what the apply has reported.
     pub(crate) fn result_lines(
         &self,
         dialog: &PlanDialog,
         done: &[ResultLine],
     ) -> Vec<(OutcomeKind, &'static str, String)> {
-        let (Some(checked), Some(plan)) = (&dialog.change, dialog.single_change()) else {
+        let (Some(checked), Some(plan)) = (&dialog.admin_plan, dialog.single_change()) else {
             return Vec::new();
         };
         let loss = &checked.plan.loss;
-        let freeing = self.freeing(&dialog.hash);
-        let mut brokers = freeing.map_or_else(Vec::new, |freeing| self.view.dialogs.results_of(freeing).to_vec());
-        if freeing.is_some_and(|freeing| freeing.stays.is_none()) {
-            // Omit the brokers that only wait for their next retention check, because the result shows a countdown for
-            // them.
+        let freeing = self.freed_space_of(&dialog.hash);
+        let mut brokers =
+            freeing.map_or_else(Vec::new, |freeing| self.view.dialogs.broker_results_of(freeing).to_vec());
+        let is_still_deleting = freeing.is_some_and(|freeing| freeing.remain_reasons.is_none());
+        if is_still_deleting {
+            // The result shows a countdown for the brokers that only wait for their next retention check.
             brokers.retain(|broker| broker.pending.is_some() || broker.reason != Some(NothingFreed::CheckPending));
         }
         let freeing = freeing.map(|freeing| (freeing, brokers.as_slice()));
-        let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(plan))];
+        let mut lines = vec![(OutcomeKind::Change, "Changed", change_text(plan))];
         if !loss.entries.is_empty() {
-            lines.push((OutcomeKind::Act, "Records", account::brief_result_text(loss)));
+            lines.push((OutcomeKind::Change, "Records", account::brief_result_text(loss)));
         }
-        let all = result_lines((plan, loss), done, freeing, self.now);
-        lines.extend(all.into_iter().filter(|line| line.0 != OutcomeKind::Act));
+        let reported = result_lines((plan, loss), done, freeing, self.now);
+        lines.extend(reported.into_iter().filter(|(kind, ..)| *kind != OutcomeKind::Change));
         lines
     }
 
-    /// Returns the loss account of the plan on screen.
     pub(crate) fn plan_loss(&self) -> Option<LossAccount> {
-        match (self.view.top()?, &self.world.plan) {
+        match (self.view.top_overlay()?, &self.world.plan) {
             (Overlay::Plan(dialog), Some(shown)) if shown.hash == dialog.hash => {
                 Some(self.view.dialogs.facts_of(shown).loss.clone())
             }
-            _ => Some(self.shown_change()?.plan.loss.clone()),
+            _ => Some(self.admin_plan_on_screen()?.plan.loss.clone()),
         }
     }
 
@@ -101,7 +102,7 @@ impl State {
     pub(crate) fn review_context(&self) -> ReviewContext<'_> {
         let broker = self.world.broker.as_ref();
         ReviewContext {
-            host: &self.setup.host,
+            host: &self.setup.host_name,
             node_id: broker.and_then(|broker| broker.node_id),
             supervisor: broker.and_then(|broker| broker.supervisor.as_ref()),
             is_lasting: self.view.dialogs.is_lasting,
@@ -109,19 +110,21 @@ impl State {
         }
     }
 
-    pub(crate) fn offline_review_context(&self, shown: &ShownPlan) -> ReviewContext<'_> {
+    pub(crate) fn offline_review_context(&self, shown: &CurrentPlan) -> ReviewContext<'_> {
         let undone = shown.plan.undoes.as_ref().and_then(|hash| self.view.dialogs.applied_titles.get(hash));
         ReviewContext {
             undone_title: undone.map(String::as_str),
-            tries_limits: tries_limits(shown),
-            later_limits: limits::of_plan(self).filter(|wanted| wanted.is_sent).map_or(&[], |wanted| &wanted.limits),
+            uses_chosen_limits: deletes_by_typed_limits(shown),
+            pending_limits: limits::typed_for_plan(self)
+                .filter(|typed| typed.is_set_after_start)
+                .map_or(&[], |typed| &typed.limits),
             ..self.review_context()
         }
     }
 }
 
-impl DialogsView {
-    pub(crate) fn results_of(&self, freeing: &Freeing) -> &[BrokerResult] {
+impl DialogsState {
+    pub(crate) fn broker_results_of(&self, freeing: &Freeing) -> &[BrokerResult] {
         self.broker_results.get(&freeing.hash).map_or(&[], Vec::as_slice)
     }
 }

@@ -1,4 +1,5 @@
-//! The state of the recovery form, in which the operator chooses a repair for each damaged partition.
+//! The state of the recovery form, in which the operator chooses a repair for each damaged partition. The form also
+//! serves as the dialog that waits for a scan or for a plan.
 
 use crate::plan::OnLoss;
 use crate::present::offline::repair_options::{PartitionRepairs, RepairOption};
@@ -6,10 +7,10 @@ use crate::terms::TopicPartition;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RecoverForm {
-    pub(crate) step: RecoverStage,
-    /// The partition whose options are shown first.
-    pub(crate) first: Option<String>,
-    pub(crate) follows: Follows,
+    pub(crate) stage: RecoverStage,
+    /// The dir name of the partition whose options are shown first.
+    pub(crate) first_partition: Option<String>,
+    pub(crate) after_check: AfterCheck,
     pub(crate) choices: Vec<RepairChoice>,
 }
 
@@ -34,24 +35,25 @@ pub(crate) struct RepairChoice {
 }
 
 impl RepairChoice {
-    pub(crate) fn available(&self) -> Option<&RepairOption> {
-        let selected = self.repairs.options.get(self.selected);
-        selected.filter(|repair| repair.outcome.is_ok())
+    pub(crate) fn selected_if_available(&self) -> Option<&RepairOption> {
+        self.repairs.options.get(self.selected).filter(|repair| repair.outcome.is_ok())
     }
 
-    /// Returns the decision to plan; `None` if it is postponed.
+    /// Returns the selected repair, or the best one if that is not available; `None` if the decision is postponed.
     pub(crate) fn decision(&self) -> Option<(TopicPartition, OnLoss)> {
-        let option = self.available().or(self.repairs.best())?.decision;
+        let option = self.selected_if_available().or(self.repairs.best())?.decision;
         (option != OnLoss::Ask).then(|| (self.repairs.partition.clone(), option))
     }
 }
 
-/// What replaces the waiting form, once the automatic check has chosen the next step.
+/// What replaces a form in [`RecoverStage::Scanning`], once krescue's automatic check of the broker has a result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Follows {
+pub(crate) enum AfterCheck {
+    /// The form stays open, and goes on to the repairs.
     #[default]
-    Nothing,
-    Step,
-    /// The list of all steps to a serving broker if there are several, and else the only step.
-    Route,
+    Stay,
+    /// The action that the check recommends next, such as a cleanup.
+    OpenStep,
+    /// The list of all steps to a serving broker if there are several, and else the only one.
+    OpenRoute,
 }

@@ -1,32 +1,34 @@
 //! The state of the *route*, the list of steps to a serving broker, and of the *run* that takes them after one
 //! confirmation. An *outline* is the route as it is shown, and the confirmed one is the *consent*. A *spared* topic may
-//! lose no records. A *limit* is a new retention setting of a topic.
+//! lose no records. A *limit* is a new retention setting of a topic. A *check* inspects the broker and names the next
+//! step, and it runs again after each step.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::dashboard::forms::plan::state::CheckedChange;
-use crate::dashboard::kit::Prompt;
+use crate::dashboard::forms::plan::state::CheckedAdminPlan;
+use crate::dashboard::kit::ConfirmPrompt;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::plan::{AdminRequest, PendingLimit, RecoveryPlan, RunRecord};
 use crate::present::service::ServiceAction;
 use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
-use crate::route::run::{Consent, Halt, Run};
+use crate::route::run::{Consent, HaltReason, RouteRun};
 use crate::terms::Timestamp;
 
 /// The state of the route that is kept while its dialog is closed.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct RouteView {
+pub(crate) struct RouteState {
     /// The newest outline without the steps that were taken since. It stays during a check.
     pub(crate) outline: Option<Arc<Outline>>,
-    pub(crate) spared: BTreeSet<String>,
+    pub(crate) spared_topics: BTreeSet<String>,
     /// The steps that the current or the last run has taken.
-    pub(crate) taken: Vec<TakenStep>,
+    pub(crate) taken_steps: Vec<TakenStep>,
     pub(crate) run: Option<ActiveRun>,
-    pub(crate) end: Option<RouteRunEnd>,
+    /// How the last run has ended, until the operator has seen that.
+    pub(crate) last_run_end: Option<RouteRunEnd>,
     pub(crate) preview: RoutePreview,
     /// The limits that were typed in the retention form, while the plan of their cleanup is being reviewed.
-    pub(crate) wanted: Option<WantedLimits>,
+    pub(crate) typed_limits: Option<TypedLimits>,
 }
 
 #[derive(Debug, Clone)]
@@ -38,14 +40,14 @@ pub(crate) struct TakenStep {
     pub(crate) running_plan: Option<String>,
 }
 
-/// The state of the outline while the broker must be stopped first.
+/// The state of the *preview*, which is the outline of a broker that must be stopped first, as in a crash loop.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) enum RoutePreview {
-    /// The outline is that of a check.
+    /// There is no preview. The outline comes from the automatic check.
     #[default]
     Unused,
     /// It is being worked out. An earlier one may be on screen.
-    Awaited,
+    Pending,
     /// It was made at this time.
     Current(Timestamp),
     /// The files have changed since.
@@ -57,22 +59,22 @@ pub(crate) enum RoutePreview {
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ActiveRun {
-    pub(crate) run: Run,
-    /// Whether only the limits that wait for the broker were confirmed. The operator takes the other steps.
-    pub(crate) is_for_limits: bool,
+    pub(crate) run: RouteRun,
+    /// Whether the run only sets new limits once the broker answers. The operator takes the other steps.
+    pub(crate) only_sets_limits: bool,
     pub(crate) phase: RunPhase,
-    /// Only a check that has ended after this time counts.
-    pub(crate) since: Option<Timestamp>,
-    /// When a running broker was last asked to be checked.
-    pub(crate) asked_at: Option<Timestamp>,
+    /// The next decision needs a check of the broker that has ended after this time.
+    pub(crate) needs_check_after: Option<Timestamp>,
+    pub(crate) check_requested_at: Option<Timestamp>,
     /// The step that the run waits for someone else to take. It is done once the check names another.
-    pub(crate) awaited: Option<OutlineStep>,
+    pub(crate) awaited_step: Option<OutlineStep>,
     /// Whether a limit has failed, and was planned again.
     pub(crate) has_retried_limit: bool,
 }
 
 #[derive(Debug, Clone, Default)]
 pub(crate) enum RunPhase {
+    /// The run waits for a new check of the broker.
     #[default]
     Checking,
     /// It waits for Kafka or for the operator.
@@ -88,27 +90,30 @@ pub(crate) enum RunPhase {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RouteRunEnd {
     Finished,
-    Halted(Halt),
+    /// The run may not go on without the operator.
+    Halted(HaltReason),
     Failed(String),
+    /// The operator has stopped the run.
     Stopped,
     /// An earlier dashboard ended before its run had finished.
     Interrupted,
 }
 
-/// The limits that the retention form has used for a cleanup. If `is_sent`, the topics get them after the start too.
+/// The limits that the operator has typed in the retention form for a cleanup of a stopped broker's files. With
+/// `is_set_after_start`, krescue also sets them on the topics once the broker runs.
 #[derive(Debug, Clone)]
-pub(crate) struct WantedLimits {
+pub(crate) struct TypedLimits {
     pub(crate) limits: Vec<PendingLimit>,
-    pub(crate) is_sent: bool,
+    pub(crate) is_set_after_start: bool,
 }
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RouteForm {
     pub(crate) page: RoutePage,
     pub(crate) cursor: usize,
-    pub(crate) question: Option<RouteConfirmation>,
+    pub(crate) confirmation: Option<RouteConfirmation>,
     /// The dir name of the partition that was selected when the dialog opened.
-    pub(crate) first: Option<String>,
+    pub(crate) first_partition: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -125,14 +130,14 @@ pub(crate) enum RoutePage {
 #[derive(Debug, Clone)]
 pub(crate) struct RouteConfirmation {
     pub(crate) outline: Arc<Outline>,
-    pub(crate) prompt: Prompt,
-    /// Whether write mode was enabled before.
-    pub(crate) was_armed: bool,
+    pub(crate) prompt: ConfirmPrompt,
+    /// Whether write mode was on before. If not, cancelling turns it off again.
+    pub(crate) was_write_enabled: bool,
 }
 
 /// What the event loop does for a route.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum RouteTask {
+pub(crate) enum RouteEffect {
     /// Checks a running broker, unless a check is under way.
     CheckIfIdle,
     /// Checks the broker in place of any check that is under way.
@@ -141,43 +146,42 @@ pub(crate) enum RouteTask {
     Preview,
     /// Makes the plan of the next step, which changes this broker's files.
     PlanOffline(Box<OutlineStep>, Box<Consent>),
-    PlanChange {
-        step: Box<OutlineStep>,
-        consent: Box<Consent>,
-        request: AdminRequest,
-    },
+    /// Makes the plan of the next step, which changes the running cluster.
+    PlanChange { step: Box<OutlineStep>, consent: Box<Consent>, request: AdminRequest },
     /// Runs the command of the service. The text is the verdict for the audit log.
-    Service(ServiceAction, String),
-    KeepLimits(Vec<PendingLimit>),
+    RunService(ServiceAction, String),
+    /// Stores limits in the state dir, to be set once the broker answers.
+    StoreLimits(Vec<PendingLimit>),
+    /// Drops the stored limits of these topics.
     ForgetLimits(Vec<String>),
     /// Stores that a run is under way, or that it has ended.
-    Save(Option<RunRecord>),
-    /// Keeps `kubectl krescue` from replacing this dashboard, which has a confirmation now.
+    SaveRun(Option<RunRecord>),
+    /// Tells `kubectl krescue` not to replace this dashboard once the broker runs, which would lose the confirmed run.
     StayOpen,
 }
 
 #[derive(Debug)]
 pub(crate) enum RouteEvent {
     /// An earlier dashboard has left this run unfinished.
-    Found(RunRecord),
+    UnfinishedRunFound(RunRecord),
     /// The route of a crash loop, or why there is none.
     Previewed(Result<Arc<Outline>, String>),
     /// The plan of a step loses no more than was confirmed, and its preconditions hold.
-    OfflineReady { plan: Arc<RecoveryPlan>, facts: Arc<PlanFacts>, cost: StepCost },
-    /// The same holds for a change to the running cluster.
-    ChangeReady { checked: Arc<CheckedChange>, cost: StepCost },
+    OfflinePlanReady { plan: Arc<RecoveryPlan>, facts: Arc<PlanFacts>, cost: StepCost },
+    /// The plan of a change to the running cluster loses no more than was confirmed, and its preconditions hold.
+    AdminPlanReady { checked: Arc<CheckedAdminPlan>, cost: StepCost },
     /// The plan of a step would change nothing any more.
-    Needless,
+    StepNotNeeded,
     /// The command of the service has succeeded.
     ServiceRan(ServiceAction),
     /// A step has failed, or goes beyond the consent.
     Ended(RouteRunEnd),
 }
 
-impl RouteView {
+impl RouteState {
     /// Returns the outline, unless it was made for other spared topics.
-    pub(crate) fn current(&self) -> Option<&Arc<Outline>> {
-        self.outline.as_ref().filter(|outline| outline.spared == self.spared)
+    pub(crate) fn current_outline(&self) -> Option<&Arc<Outline>> {
+        self.outline.as_ref().filter(|outline| outline.spared_topics == self.spared_topics)
     }
 }
 
@@ -190,7 +194,7 @@ impl RoutePreview {
 }
 
 impl RunPhase {
-    pub(crate) fn step(&self) -> Option<&OutlineStep> {
+    pub(crate) fn step_in_progress(&self) -> Option<&OutlineStep> {
         match self {
             Self::Preparing(step) | Self::Applying(step, _) => Some(step),
             Self::Checking | Self::Waiting | Self::Watching(_) => None,

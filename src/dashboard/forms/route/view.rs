@@ -1,5 +1,6 @@
 //! Draws the *route*, the list of steps to a serving broker. An *outline* has the text and the cost of each step. A
-//! *run* takes the steps after one confirmation, and the confirmed outline is its *consent*.
+//! *run* takes the steps after one confirmation, and the confirmed outline is its *consent*. An `Outside` step is one
+//! that only the operator can take.
 //!
 //! ```text
 //! ┌ Bring broker 3 back ───────────────────────────────────────────── DATA LOSS ┐
@@ -18,17 +19,19 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::state::{ActiveRun, RouteForm, RoutePage, RoutePreview, RouteRunEnd, RunPhase};
-use super::update::{obstacle, runnable, topics};
+use super::update::{run_obstacle, runnable_outline, topics_to_spare};
 use crate::dashboard::forms::plan::view::add_prompt;
 use crate::dashboard::kit::view::canvas::width;
-use crate::dashboard::kit::view::{BACK, CHOOSE, CLOSE, Dialog, KeyHint, Theme, add_aligned, fit, gauge, row_mark};
+use crate::dashboard::kit::view::{
+    BACK, CHOOSE, CLOSE, Dialog, KeyHint, Theme, add_aligned_plan_line, fit_to_width, gauge, row_mark,
+};
 use crate::dashboard::state::State;
 use crate::dashboard::state::work::WorkKind;
-use crate::dashboard::verdict::stopped::progress;
+use crate::dashboard::verdict::stopped::check_progress_suffix;
 use crate::dashboard::verdict::wording::with_dir_labels;
 use crate::plan::Class;
 use crate::present::plan_line::{PlanLine, Tone, line};
-use crate::present::route::{hint_text, risk, totals};
+use crate::present::route::{hint_text, risk, total_lines};
 use crate::present::text::{duration, percent, with_period};
 use crate::route::outline::{Outline, OutlineStep, OutlineTask};
 use crate::terms::GlobalOptions;
@@ -52,38 +55,38 @@ struct StepRow {
 }
 
 pub(crate) fn dialog(form: &RouteForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
-    let route = &state.view.route;
-    let outline =
-        form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|outline| &**outline);
-    match (&form.page, outline.and_then(|outline| outline.listed().nth(form.cursor))) {
-        (RoutePage::Topics(topics, cursor), _) => spare(topics, *cursor, state, theme),
-        (RoutePage::Details(scroll), Some(step)) => details(step, *scroll, state, theme),
-        _ => steps(form, outline, state, theme, screen),
+    let being_confirmed = form.confirmation.as_ref().map(|question| &question.outline);
+    let outline = being_confirmed.or(state.view.route.current_outline()).map(|outline| &**outline);
+    match (&form.page, outline.and_then(|outline| outline.listed_steps().nth(form.cursor))) {
+        (RoutePage::Topics(topics, cursor), _) => topics_dialog(topics, *cursor, state, theme),
+        (RoutePage::Details(scroll), Some(step)) => details_dialog(step, *scroll, state, theme),
+        _ => steps_dialog(form, outline, state, theme, screen),
     }
 }
 
+/// Returns "Make room" for a broker that keeps serving, and "Bring back" for a route that involves a start.
 fn title(state: &State, outline: Option<&Outline>) -> String {
     let id = state.world.broker.as_ref().and_then(|broker| broker.node_id);
     let broker = id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
-    let confirmed = state.route_run().map(|active| active.run.consent.shown());
+    let confirmed = state.active_run().map(|active| active.run.consent.outline());
     let is_serving = state.world.is_broker_running()
-        && !state.must_stop()
-        && state.view.route.taken.iter().all(|step| step.task != OutlineTask::Start)
-        && confirmed.or(outline).is_none_or(|outline| !outline.has(OutlineTask::Start));
+        && !state.must_stop_broker()
+        && state.view.route.taken_steps.iter().all(|step| step.task != OutlineTask::Start)
+        && confirmed.or(outline).is_none_or(|outline| !outline.has_task(OutlineTask::Start));
     if is_serving { format!("Make room on {broker}") } else { format!("Bring {broker} back") }
 }
 
-fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme, screen: Rect) -> Dialog {
+fn steps_dialog(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let mut dialog = Dialog::new(title(state, outline), WIDTH);
-    let active = state.route_run();
+    let active = state.active_run();
     // A run keeps the totals that were confirmed.
-    let judged =
-        active.map(|active| active.run.consent.shown()).or(outline).filter(|outline| !outline.steps.is_empty());
-    if let Some((label, tone)) = judged.map(risk) {
+    let confirmed = active.map(|active| active.run.consent.outline());
+    let outline_for_totals = confirmed.or(outline).filter(|outline| !outline.steps.is_empty());
+    if let Some((label, tone)) = outline_for_totals.map(risk) {
         dialog.badge = Some(Span::styled(format!(" {label} "), Theme::badge(theme.tone(tone))));
         dialog.border = (tone == Tone::Danger).then_some(theme.tone(tone));
     }
-    let rows = rows(form, outline, state, theme);
+    let rows = step_rows(form, outline, state, theme);
     add_rows(&mut dialog, &rows, theme, screen);
     if outline.is_none() {
         let text = match &state.view.route.preview {
@@ -92,7 +95,7 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
         };
         dialog.body.text(text, theme.busy);
     }
-    let lines = judged.or(outline).map_or_default(totals);
+    let lines = outline_for_totals.or(outline).map_or_default(total_lines);
     if !dialog.body.is_empty() && !lines.is_empty() {
         dialog.body.blank();
     }
@@ -102,7 +105,7 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     if let Some(action) = advice_after_route(outline, state) {
         add_line(&mut dialog, &line("Next", Tone::Plain, format!("Press R to {}", with_period(&action))), state, theme);
     }
-    dialog.essential = dialog.body.len();
+    dialog.essential_paragraphs = dialog.body.paragraph_count();
     if active.is_none()
         && let Some(outline) = outline
     {
@@ -110,10 +113,10 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
             add_line(&mut dialog, &line("Hint", Tone::Plain, hint_text(hint, &GlobalOptions::NONE).0), state, theme);
         }
     }
-    if let Some(question) = &form.question {
+    if let Some(question) = &form.confirmation {
         add_prompt(&mut dialog, &question.prompt, ["Run", "all steps"], None, state, theme);
     } else {
-        dialog.keep_visible = Some(state.view.route.taken.len() + form.cursor).filter(|at| *at < rows.len());
+        dialog.keep_visible = Some(state.view.route.taken_steps.len() + form.cursor).filter(|at| *at < rows.len());
         add_status(&mut dialog, state, theme);
         dialog.keys = keys(outline, state);
     }
@@ -122,59 +125,72 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
 
 /// Returns the plan that krescue proposes once no run has anything left to do. It has its own confirmation.
 fn advice_after_route(outline: Option<&Outline>, state: &State) -> Option<String> {
-    if state.route_run().is_some() || !outline?.steps.is_empty() {
+    if state.active_run().is_some() || !outline?.steps.is_empty() {
         return None;
     }
-    state.world.logs.advice()?.opens()?.action()
+    state.world.logs.advice()?.step_to_open()?.action()
 }
 
 fn add_line(dialog: &mut Dialog, line: &PlanLine, state: &State, theme: &Theme) {
     let short = PlanLine { text: with_dir_labels(&state.world, &line.text), ..line.clone() };
-    add_aligned(&mut dialog.body, &short, LABEL_WIDTH, theme);
+    add_aligned_plan_line(&mut dialog.body, &short, LABEL_WIDTH, theme);
+}
+
+fn current_mark(theme: &Theme) -> Span<'static> {
+    Span::styled("▶ ", theme.busy)
+}
+
+/// Returns the rows of the steps that the run has taken. The one whose job is running has its progress.
+fn taken_rows(state: &State, theme: &Theme) -> Vec<StepRow> {
+    let job = state.world.running_work().and_then(|work| match &work.kind {
+        WorkKind::Apply { plan_hash, .. } => Some((plan_hash, (work.progress.steps_done, work.progress.steps_total))),
+        _ => None,
+    });
+    let mut rows = Vec::new();
+    for taken in &state.view.route.taken_steps {
+        let is_running = taken.running_plan.is_some();
+        rows.push(StepRow {
+            mark: if is_running { current_mark(theme) } else { Span::styled("✓ ", theme.good) },
+            title: with_dir_labels(&state.world, &taken.title),
+            effect: taken.effect.clone(),
+            style: if is_running { theme.title } else { theme.dim },
+            progress: job
+                .filter(|(plan_hash, _)| Some(*plan_hash) == taken.running_plan.as_ref())
+                .map(|(_, done)| done),
+        });
+    }
+    rows
 }
 
 /// Returns the steps that were taken, followed by the remaining ones. During a run, `▶` marks the current step, and a
 /// step that exceeds the consent is labelled as not confirmed.
-fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<StepRow> {
-    let short = |text: &str| with_dir_labels(&state.world, text);
-    let job = state.world.running().and_then(|work| match &work.kind {
-        WorkKind::Apply { plan, .. } => Some((plan, (work.progress.steps_done, work.progress.steps_total))),
-        _ => None,
-    });
-    let current = || Span::styled("▶ ", theme.busy);
-    let mut rows = Vec::new();
-    for taken in &state.view.route.taken {
-        let is_running = taken.running_plan.is_some();
-        rows.push(StepRow {
-            mark: if is_running { current() } else { Span::styled("✓ ", theme.good) },
-            title: short(&taken.title),
-            effect: taken.effect.clone(),
-            style: if is_running { theme.title } else { theme.dim },
-            progress: job.filter(|(plan, _)| Some(*plan) == taken.running_plan.as_ref()).map(|(_, done)| done),
-        });
-    }
-    let consent = state.route_run().map(|active| &active.run.consent);
-    let mut steps: Vec<&OutlineStep> = outline.iter().flat_map(|outline| outline.listed()).collect();
+fn step_rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<StepRow> {
+    let mut rows = taken_rows(state, theme);
+    let consent = state.active_run().map(|active| &active.run.consent);
+    let mut steps: Vec<&OutlineStep> = outline.iter().flat_map(|outline| outline.listed_steps()).collect();
     let first = outline.and_then(|outline| outline.steps.first());
     let mut is_waiting = consent.is_some() && first.is_some_and(|step| step.task == OutlineTask::Wait);
     // Until a started broker has a process, the check shows no step that follows the start.
-    if let Some(active) = state.route_run()
+    if let Some(active) = state.active_run()
         && active.run.has_started()
         && state.world.is_broker_down()
     {
-        steps = active.run.consent.shown().after_start().filter(|step| step.task != OutlineTask::Wait).collect();
+        steps =
+            active.run.consent.outline().steps_after_start().filter(|step| step.task != OutlineTask::Wait).collect();
         is_waiting = true;
     }
     if is_waiting && let Some(last) = rows.last_mut() {
-        (last.mark, last.style) = (current(), theme.title);
+        last.mark = current_mark(theme);
+        last.style = theme.title;
     }
-    let has_current = is_waiting || state.view.route.taken.iter().any(|taken| taken.running_plan.is_some());
+    let has_current = is_waiting || state.view.route.taken_steps.iter().any(|taken| taken.running_plan.is_some());
     for (index, step) in steps.into_iter().enumerate() {
-        let is_selected = index == form.cursor && form.question.is_none() && consent.is_none();
-        let is_confirmed = consent.map(|consent| consent.unconfirmed(step).is_none());
+        let is_selected = index == form.cursor && form.confirmation.is_none() && consent.is_none();
+        let is_confirmed = consent.map(|consent| consent.excess_before_planning(step).is_none());
         let (mut mark, mut style) = row_mark(is_selected, theme);
         if is_confirmed == Some(true) && index == 0 && !has_current {
-            (mark, style) = (current(), theme.title);
+            mark = current_mark(theme);
+            style = theme.title;
         } else if step.cost.class == Class::C && !is_selected {
             style = theme.danger;
         }
@@ -186,7 +202,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
         } else {
             step.effect.clone()
         };
-        rows.push(StepRow { mark, title: short(&step.title), effect, style, progress: None });
+        rows.push(StepRow { mark, title: with_dir_labels(&state.world, &step.title), effect, style, progress: None });
     }
     rows
 }
@@ -194,17 +210,17 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
 /// Aligns the effects in a column. A title that is too long for that wraps, and its effect follows it.
 fn add_rows(dialog: &mut Dialog, rows: &[StepRow], theme: &Theme, screen: Rect) {
     let columns = |text: &str| usize::from(width(text));
-    let room = usize::from(dialog.inner_width(screen)).saturating_sub(PREFIX_WIDTH);
+    let available = usize::from(dialog.inner_width(screen)).saturating_sub(PREFIX_WIDTH);
     let with_effect = || rows.iter().filter(|row| !row.effect.is_empty());
     let widest_effect = with_effect().map(|row| columns(&row.effect)).max().unwrap_or(0);
-    let fitting = with_effect().map(|row| columns(&row.title)).filter(|title| title + 2 + widest_effect <= room);
+    let fitting = with_effect().map(|row| columns(&row.title)).filter(|title| title + 2 + widest_effect <= available);
     let title_width = fitting.max().unwrap_or(0);
     for (index, row) in rows.iter().enumerate() {
         let prefix = vec![row.mark.clone(), Span::styled(format!("{:<3}", index + 1), theme.dim)];
-        let title = fit(&row.title, title_width.max(columns(&row.title)));
+        let title = fit_to_width(&row.title, title_width.max(columns(&row.title)));
         let mut body = vec![Span::styled(title, row.style)];
-        let has_room = row.progress.is_none() || title_width + widest_effect + PROGRESS_WIDTH <= room;
-        if !row.effect.is_empty() && has_room {
+        let has_width_for_effect = row.progress.is_none() || title_width + widest_effect + PROGRESS_WIDTH <= available;
+        if !row.effect.is_empty() && has_width_for_effect {
             body.push(Span::styled(format!("  {}", row.effect), theme.text));
         }
         if let Some((done, total)) = row.progress {
@@ -218,7 +234,7 @@ fn add_rows(dialog: &mut Dialog, rows: &[StepRow], theme: &Theme, screen: Rect) 
 
 fn checking_text(state: &State) -> String {
     if state.world.is_broker_down()
-        && let Some(progress) = progress(state)
+        && let Some(progress) = check_progress_suffix(state)
     {
         return format!("Checking the broker{progress}.");
     }
@@ -226,43 +242,44 @@ fn checking_text(state: &State) -> String {
 }
 
 fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
-    if let Some(active) = state.route_run() {
-        let (text, style) = run_text(active, state, theme);
+    if let Some(active) = state.active_run() {
+        let (text, style) = run_status(active, state, theme);
         dialog.pinned.text(text, style);
         if state.has_temporary_quota() {
             dialog.pinned.text("A quota is slowing the producers.", theme.warn);
         }
         return;
     }
-    if let Some(end) = &state.view.route.end {
+    if let Some(end) = &state.view.route.last_run_end {
         let style = if *end == RouteRunEnd::Finished { theme.good } else { theme.warn };
         dialog.pinned.text(with_dir_labels(&state.world, &end.text()), style);
         if state.has_temporary_quota() {
             dialog.pinned.text("A quota still slows the producers. To lift it, close this and press U.", style);
         }
     }
-    if let Some(why) = obstacle(state)
-        && runnable(state).is_some()
+    if let Some(why) = run_obstacle(state)
+        && runnable_outline(state).is_some()
     {
         dialog.pinned.text(why, theme.warn);
     }
 }
 
-fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style) {
-    let text = match (&active.phase, &active.awaited) {
-        (RunPhase::Waiting, Some(step)) => return (operator_text(step, state), theme.warn),
+fn run_status(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style) {
+    let is_down = state.world.is_broker_down();
+    let text = match (&active.phase, &active.awaited_step) {
+        (RunPhase::Waiting, Some(step)) => return (operator_task_text(step, state), theme.warn),
         (RunPhase::Preparing(step), _) if step.task.is_plan() => "Planning the step.".to_owned(),
         (RunPhase::Preparing(_), _) => "Running the command of the service.".to_owned(),
         (RunPhase::Applying(..), _) => "Applying the plan.".to_owned(),
         (RunPhase::Watching(until), _) => {
-            let left = u64::try_from(until.0 - state.now.0).unwrap_or(0).div_ceil(1000);
+            let seconds_left = u64::try_from(until.0 - state.now.0).unwrap_or(0).div_ceil(1000);
             let back = if active.run.has_started() { "The broker is back. " } else { "" };
-            format!("{back}krescue watches the volumes for {} more.", duration(left))
+            format!("{back}krescue watches the volumes for {} more.", duration(seconds_left))
         }
-        _ if state.world.is_broker_down() && active.run.has_started() => "Waiting for the broker's process.".to_owned(),
-        _ if state.world.is_broker_down() && state.world.logs.awaits_verdict() => checking_text(state),
+        _ if is_down && active.run.has_started() => "Waiting for the broker's process.".to_owned(),
+        _ if is_down && state.world.logs.awaits_verdict() => checking_text(state),
         _ => match state.view.route.outline.as_ref().and_then(|outline| outline.steps.first()) {
-            Some(step) if step.task == OutlineTask::Outside => return (operator_text(step, state), theme.warn),
+            Some(step) if step.task == OutlineTask::Outside => return (operator_task_text(step, state), theme.warn),
             Some(step) if step.task == OutlineTask::Wait => with_period(&step.title.replacen("Wait", "Waiting", 1)),
             _ => "Waiting for Kafka.".to_owned(),
         },
@@ -270,7 +287,7 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
     (text, theme.busy)
 }
 
-fn operator_text(step: &OutlineStep, state: &State) -> String {
+fn operator_task_text(step: &OutlineStep, state: &State) -> String {
     let details: Vec<&str> = step.details.iter().map(|(_, text)| text.as_str()).collect();
     let is_by_hand = step.task == OutlineTask::Start && !state.can_start_and_stop();
     let place = if is_by_hand { " Keep this open, and use another terminal." } else { "" };
@@ -279,48 +296,49 @@ fn operator_text(step: &OutlineStep, state: &State) -> String {
 
 fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
     let login = (state.view.broker_login.offer() != LoginOffer::Nothing).then_some(KeyHint::new("L", "Log in"));
-    if state.route_run().is_some() {
+    if state.active_run().is_some() {
         let keys = [Some(KeyHint::new("t", "Stop after this step")), login, Some(KeyHint::new("Esc", "Hide"))];
         return keys.into_iter().flatten().collect();
     }
-    let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
-    let can_run = runnable(state).is_some() && obstacle(state).is_none();
-    let is_new_run = matches!(state.view.route.end, None | Some(RouteRunEnd::Finished));
+    let has_steps = outline.is_some_and(|outline| outline.listed_steps().next().is_some());
+    let can_run = runnable_outline(state).is_some() && run_obstacle(state).is_none();
+    let is_new_run = matches!(state.view.route.last_run_end, None | Some(RouteRunEnd::Finished));
     let run_label = if is_new_run { "Run all" } else { "Continue" };
     let keys = [
         can_run.then_some(KeyHint::new("w", run_label)),
         has_steps.then_some(KeyHint::new("R", "Next step only")),
         advice_after_route(outline, state).map(|_| KeyHint::new("R", "Next step")),
         has_steps.then_some(KeyHint::new("Enter", "Inspect")),
-        (!topics(state).is_empty()).then_some(KeyHint::new("x", "Spare a topic")),
+        (!topics_to_spare(state).is_empty()).then_some(KeyHint::new("x", "Spare a topic")),
         login,
         Some(CLOSE),
     ];
     keys.into_iter().flatten().collect()
 }
 
-fn details(step: &OutlineStep, scroll: usize, state: &State, theme: &Theme) -> Dialog {
+fn details_dialog(step: &OutlineStep, scroll: usize, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new(with_dir_labels(&state.world, &step.title), WIDTH);
     let label_width = step.details.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
     for (label, text) in &step.details {
-        add_aligned(&mut dialog.body, &line(label, Tone::Plain, text), label_width, theme);
+        add_aligned_plan_line(&mut dialog.body, &line(label, Tone::Plain, text), label_width, theme);
     }
     if step.task.is_plan() {
         dialog.body.blank();
         let text = "krescue plans this step again when its turn has come, and asks if it would then lose more.";
         dialog.body.text(text, theme.dim);
     }
-    (dialog.scroll, dialog.keys) = (scroll, vec![BACK]);
+    dialog.scroll = scroll;
+    dialog.keys = vec![BACK];
     dialog
 }
 
-fn spare(topics: &[String], cursor: usize, state: &State, theme: &Theme) -> Dialog {
+fn topics_dialog(topics: &[String], cursor: usize, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Spare a topic", WIDTH);
     let text = "A spared topic loses no record, and gets no limit. Other topics may pay in its place.";
     dialog.body.text(text, theme.text);
     for (index, topic) in topics.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
-        let check = if state.view.route.spared.contains(topic) { "[x] " } else { "[ ] " };
+        let check = if state.view.route.spared_topics.contains(topic) { "[x] " } else { "[ ] " };
         dialog.body.hanging(vec![mark, Span::styled(check, theme.key)], vec![Span::styled(topic.clone(), style)]);
     }
     dialog.keep_visible = Some(cursor + 1);

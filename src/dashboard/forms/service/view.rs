@@ -20,9 +20,8 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
         let refusal = form.offer.as_ref().and_then(|offer| offer.refusal.as_deref()).unwrap_or_default();
         add_stop_check(&mut dialog.body, form.stop_check.as_ref(), refusal, theme);
     } else {
-        let verdict = HostVerdict::of(state);
-        let text = format!("{}: {}", verdict.label, verdict.reason());
-        dialog.body.text(text, theme.urgency(verdict.urgency));
+        let verdict = HostVerdict::from_state(state);
+        dialog.body.text(format!("{}: {}", verdict.label, verdict.full_reason()), theme.urgency(verdict.urgency));
         if is_stop {
             let text = "The broker serves no clients now. A stop also ends its automatic restarts.";
             dialog.body.blank();
@@ -33,7 +32,8 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
             }
         }
     }
-    (dialog.scroll, dialog.essential) = (form.scroll, 1);
+    dialog.scroll = form.scroll;
+    dialog.essential_paragraphs = 1;
     if let Some(command) = form.offer.as_ref().and_then(|offer| offer.command.as_ref()) {
         let command = Span::styled(command.to_string(), theme.title);
         dialog.pinned.hanging(vec![Span::styled("$ ", theme.key)], vec![command]);
@@ -43,9 +43,9 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
         dialog.keys = vec![CLOSE];
     } else if let Some(prompt) = &form.prompt {
         add_prompt(&mut dialog, prompt, ["Run", "this command"], None, state, theme);
-    } else if form.order(state).is_none() {
+    } else if form.command_and_phrase(state).is_none() {
         dialog.keys = vec![CANCEL];
-    } else if state.session.is_armed() {
+    } else if state.session.is_write_enabled() {
         dialog.keys = vec![KeyHint::new("Enter", "Continue"), CANCEL];
     } else {
         dialog.keys = vec![KeyHint::new("w", "Enable changes"), CANCEL];
@@ -59,6 +59,7 @@ fn add_stop_check(body: &mut Prose, check: Option<&StopReport>, refusal: &str, t
         body.text("Checking what a stop would do…", theme.busy);
         return;
     };
+    // `NotLookedAt` means that a check could not run, which counts as a warning here.
     let findings = check.problems.iter().map(|problem| &problem.finding);
     let serious =
         findings.filter(|finding| finding.severity > Severity::Routine || finding.code == FindingCode::NotLookedAt);

@@ -15,28 +15,26 @@ pub(crate) fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, 
     if y >= area.height || x >= area.width {
         return x;
     }
-    let room = usize::from(area.width - x);
-    let (end, _) = buf.set_stringn(area.x + x, area.y + y, text, room, style);
+    let max_width = usize::from(area.width - x);
+    let (end, _) = buf.set_stringn(area.x + x, area.y + y, text, max_width, style);
     end - area.x
 }
 
-/// Writes `text` so that it ends at the right edge of row `y`, if all of it fits after column `after`.
-pub(crate) fn put_right(buf: &mut Buffer, area: Rect, (after, y): (u16, u16), text: &str, style: Style) {
-    let width = width(text);
-    if let Some(x) = area.width.checked_sub(width).filter(|&x| x >= after) {
+/// Writes `text` so that it ends at the right edge of row `y`, unless it would start before column `min_x`.
+pub(crate) fn put_right(buf: &mut Buffer, area: Rect, (min_x, y): (u16, u16), text: &str, style: Style) {
+    if let Some(x) = area.width.checked_sub(width(text)).filter(|&x| x >= min_x) {
         put(buf, area, (x, y), text, style);
     }
 }
 
-/// Gives a whole row a style.
-pub(crate) fn fill(buf: &mut Buffer, area: Rect, y: u16, style: Style) {
+pub(crate) fn style_row(buf: &mut Buffer, area: Rect, y: u16, style: Style) {
     if y < area.height {
         let row = Rect::new(area.x, area.y + y, area.width, 1);
         buf.set_style(row.intersection(buf.area), style);
     }
 }
 
-/// Removes the characters that reorder text from every cell. ratatui itself drops control characters.
+/// Removes the characters that reorder text, which could disguise a name. ratatui itself drops control characters.
 pub(crate) fn strip_unprintable(buf: &mut Buffer) {
     for cell in &mut buf.content {
         if cell.symbol().len() > 1 && cell.symbol().contains(is_unprintable) {
@@ -46,41 +44,38 @@ pub(crate) fn strip_unprintable(buf: &mut Buffer) {
     }
 }
 
-/// Returns how many columns a text takes.
 pub(crate) fn width(text: &str) -> u16 {
     cells(text.width())
 }
 
-/// Shortens text to `room` columns and ends it with `…`.
-pub(crate) fn cut(text: &str, room: u16) -> String {
-    if width(text) <= room {
+/// Shortens text to `max_width` columns and ends it with `…`.
+pub(crate) fn cut_end(text: &str, max_width: u16) -> String {
+    if width(text) <= max_width {
         return text.to_owned();
     }
-    let mut left = usize::from(room).saturating_sub(1);
-    let mut cut: String = text
-        .chars()
-        .take_while(|c| {
-            let columns = c.width().unwrap_or(0);
-            let fits = columns <= left;
-            left = left.saturating_sub(columns);
-            fits
-        })
-        .collect();
-    if room > 0 {
-        cut.push('…');
-    }
-    cut
+    let (head, _) = text.split_at(fitting_len(text.chars(), usize::from(max_width).saturating_sub(1)));
+    if max_width > 0 { format!("{head}…") } else { head.to_owned() }
 }
 
-/// Breaks a text into lines of at most `room` columns, at spaces where there are any.
-pub(crate) fn wrap(text: &str, room: u16) -> Vec<String> {
-    let room = usize::from(room.max(1));
+/// Returns the length in bytes of as many of `chars` as fit into `max_width` columns.
+pub(super) fn fitting_len(chars: impl Iterator<Item = char>, max_width: usize) -> usize {
+    let mut used = 0;
+    let fits = |c: &char| {
+        used += c.width().unwrap_or(0);
+        used <= max_width
+    };
+    chars.take_while(fits).map(char::len_utf8).sum()
+}
+
+/// Breaks a text into lines of at most `max_width` columns, at spaces where there are any.
+pub(crate) fn wrap(text: &str, max_width: u16) -> Vec<String> {
+    let max_width = usize::from(max_width.max(1));
     let mut lines = Vec::new();
     let mut line = String::new();
     for mut word in text.split_whitespace() {
         loop {
             let gap = usize::from(!line.is_empty());
-            if line.width() + gap + word.width() <= room {
+            if line.width() + gap + word.width() <= max_width {
                 if gap == 1 {
                     line.push(' ');
                 }
@@ -91,8 +86,9 @@ pub(crate) fn wrap(text: &str, room: u16) -> Vec<String> {
                 lines.push(std::mem::take(&mut line));
                 continue;
             }
-            // A word longer than the line: paths and names.
-            let (head, rest) = split_at_width(word, room);
+            // The word is longer than a line. Take at least one character, or this would loop forever.
+            let first_width = word.chars().next().and_then(UnicodeWidthChar::width).unwrap_or(0);
+            let (head, rest) = word.split_at(fitting_len(word.chars(), max_width.max(first_width)));
             lines.push(head.to_owned());
             word = rest;
         }
@@ -103,31 +99,16 @@ pub(crate) fn wrap(text: &str, room: u16) -> Vec<String> {
     lines
 }
 
-fn split_at_width(word: &str, room: usize) -> (&str, &str) {
-    let mut left = room;
-    let mut at = 0;
-    for (index, c) in word.char_indices() {
-        let columns = c.width().unwrap_or(0);
-        // Take at least one character, or the caller would loop forever.
-        if columns > left && index > 0 {
-            break;
-        }
-        left = left.saturating_sub(columns);
-        at = index + c.len_utf8();
-    }
-    word.split_at(at)
-}
-
 /// Replaces every cell that is not ASCII, for terminals and fonts without other glyphs.
 pub(crate) fn to_ascii(buf: &mut Buffer) {
     for cell in &mut buf.content {
         if !cell.symbol().is_ascii() {
-            cell.set_symbol(ascii(cell.symbol()));
+            cell.set_symbol(ascii_substitute(cell.symbol()));
         }
     }
 }
 
-fn ascii(symbol: &str) -> &'static str {
+fn ascii_substitute(symbol: &str) -> &'static str {
     match symbol {
         "█" | "▇" | "┃" => "#",
         "▓" => "%",
@@ -179,7 +160,7 @@ pub(crate) fn to_text(buf: &Buffer) -> String {
     text
 }
 
-/// Converts a length to a number of terminal cells.
+/// Converts a length to the type of screen coordinates, and saturates.
 pub(crate) fn cells(len: usize) -> u16 {
     u16::try_from(len).unwrap_or(u16::MAX)
 }
@@ -201,10 +182,10 @@ mod tests {
 
     #[test]
     fn cut_texts_say_so() {
-        assert_eq!(cut("orders-7", 8), "orders-7");
-        assert_eq!(cut("orders-7", 5), "orde…");
-        assert_eq!(cut("orders-7", 0), "");
-        assert_eq!(cut("日本語", 3), "日…");
+        assert_eq!(cut_end("orders-7", 8), "orders-7");
+        assert_eq!(cut_end("orders-7", 5), "orde…");
+        assert_eq!(cut_end("orders-7", 0), "");
+        assert_eq!(cut_end("日本語", 3), "日…");
     }
 
     #[test]

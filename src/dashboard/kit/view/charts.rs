@@ -22,8 +22,8 @@ const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█
 /// It is lower than a cell, so that the bars of two rows stay apart.
 pub(crate) fn gauge(done: u64, total: u64, width: u16, style: Style, theme: &Theme) -> Vec<Span<'static>> {
     let width = usize::from(width);
-    let least = usize::from(done > 0 && total > 0 && width > 1);
-    let filled = scaled(done, total, width).max(least);
+    let min_filled = usize::from(done > 0 && total > 0 && width > 1);
+    let filled = scaled(done, total, width).max(min_filled);
     vec![Span::styled("▇".repeat(filled), style), Span::styled("·".repeat(width - filled), theme.bar_rest)]
 }
 
@@ -48,20 +48,20 @@ pub(crate) fn stacked_bar(parts: &[(u64, char, Style)], width: u16) -> Vec<Span<
 /// Returns the newest `width` of `values` as a sparkline, scaled from zero to their maximum and padded on the left.
 pub(crate) fn sparkline(values: &[u64], width: u16) -> String {
     let width = usize::from(width);
-    let shown = values.iter().skip(values.len().saturating_sub(width));
-    let max = shown.clone().copied().max().unwrap_or(0);
+    let newest = values.iter().skip(values.len().saturating_sub(width));
+    let max = newest.clone().copied().max().unwrap_or(0);
     let glyph = |&value: &u64| {
         let level = scaled(value, max, LEVELS.len() - 1).max(usize::from(value > 0));
         LEVELS.get(level).copied().unwrap_or('█')
     };
-    format!("{:>width$}", shown.map(glyph).collect::<String>())
+    format!("{:>width$}", newest.map(glyph).collect::<String>())
 }
 
 /// Turns the curve that a chart has drawn in `area` with `Marker::Block` into a thin line. In each column, it joins the
 /// height of the previous column to the block that is farthest from it.
-pub(crate) fn thin_line(area: Rect, buf: &mut Buffer) {
+pub(crate) fn thin_out_curve(area: Rect, buf: &mut Buffer) {
     let area = area.intersection(buf.area);
-    let mut last: Option<u16> = None;
+    let mut previous_y: Option<u16> = None;
     for x in area.left()..area.right() {
         let mut blocks = Vec::new();
         for y in area.top()..area.bottom() {
@@ -70,11 +70,11 @@ pub(crate) fn thin_line(area: Rect, buf: &mut Buffer) {
                 cell.reset();
             }
         }
-        let farthest = blocks.into_iter().max_by_key(|block| last.map(|y| y.abs_diff(block.0)));
+        let farthest = blocks.into_iter().max_by_key(|&(y, _)| previous_y.map(|from| from.abs_diff(y)));
         let Some((to, color)) = farthest else {
             continue;
         };
-        let from = last.replace(to).unwrap_or(to);
+        let from = previous_y.replace(to).unwrap_or(to);
         for y in from.min(to)..=from.max(to) {
             let glyph = match from.cmp(&to) {
                 Ordering::Equal => '─',
@@ -130,7 +130,7 @@ mod tests {
     #[test]
     fn the_line_has_no_breaks() {
         let mut buf = Buffer::with_lines([" ██ ", " █ █", "█   "]);
-        thin_line(buf.area, &mut buf);
+        thin_out_curve(buf.area, &mut buf);
         assert_eq!(canvas::to_text(&buf), " ┌─┐\n │ └\n─┘\n");
     }
 }

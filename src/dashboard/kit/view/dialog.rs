@@ -1,4 +1,5 @@
-//! A box over the panes: a body that scrolls, lines that always stay visible, and the keys that work.
+//! Draws a dialog over the panes: a body that scrolls, lines that always stay visible, and the keys that work.
+//! The functions at the end build the fields and rows that several dialogs have.
 //!
 //! ```text
 //! ┌ Truncate orders-1 at offset 100 ───────────────── DATA LOSS ┐
@@ -19,10 +20,9 @@ use ratatui::widgets::{Clear, Paragraph, ScrollbarState, StatefulWidget as _, Wi
 use tui_input::Input;
 
 use super::canvas::{cells, put_right, width};
-use super::drawn;
-use super::drawn::{ClickTarget, Paging};
+use super::drawn::{self, ClickTarget, Paging};
 use super::frame::PaneFrame;
-use super::keys::{KeyHint, clickable_keys, key_lines};
+use super::keys::{KeyHint, key_lines, mark_keys_clickable};
 use super::names::cut_middle;
 use super::prose::Prose;
 use super::table::scrollbar;
@@ -35,6 +35,7 @@ use crate::present::text;
 const MIN_BACKDROP: u16 = 16;
 /// A page key moves a cursor by at most this many rows.
 const MAX_CURSOR_PAGE: usize = 10;
+const BORDER_LINES: u16 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum DialogPlacement {
@@ -44,10 +45,9 @@ pub(crate) enum DialogPlacement {
     /// Across the bottom; the pane keeps its colors, because it shows the effect of what is typed.
     Bottom,
     /// Over all panes and without borders, so that the terminal can select its text.
-    Bare,
+    Borderless,
 }
 
-/// A dialog. Its text wraps, and its body scrolls.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Dialog {
     pub(crate) title: String,
@@ -59,7 +59,7 @@ pub(crate) struct Dialog {
     /// A paragraph of the body that is scrolled into view, such as the selected row.
     pub(crate) keep_visible: Option<usize>,
     /// The number of paragraphs at the top of the body that must be visible without scrolling.
-    pub(crate) essential: usize,
+    pub(crate) essential_paragraphs: usize,
     /// Text below the body that never scrolls: a prompt or a refusal.
     pub(crate) pinned: Prose,
     pub(crate) keys: Vec<KeyHint>,
@@ -67,7 +67,7 @@ pub(crate) struct Dialog {
     pub(crate) max_width: u16,
     /// The style of the border; the theme's key color if `None`.
     pub(crate) border: Option<Style>,
-    pub(crate) anchor: DialogPlacement,
+    pub(crate) placement: DialogPlacement,
 }
 
 impl Dialog {
@@ -77,74 +77,74 @@ impl Dialog {
 
     /// Returns the width of the text on `screen`, for bars and tables in the body.
     pub(crate) fn inner_width(&self, screen: Rect) -> u16 {
-        match self.anchor {
-            DialogPlacement::Bare => screen.width,
+        match self.placement {
+            DialogPlacement::Borderless => screen.width,
             _ => PaneFrame::inner_width(self.outer_width(screen)),
         }
     }
 
     fn outer_width(&self, screen: Rect) -> u16 {
-        match self.anchor {
+        match self.placement {
             DialogPlacement::Center => self.max_width.min(screen.width),
-            DialogPlacement::Bottom | DialogPlacement::Bare => screen.width,
+            DialogPlacement::Bottom | DialogPlacement::Borderless => screen.width,
         }
     }
 
-    /// Checks whether `screen` has room for the essential paragraphs.
-    pub(crate) fn fits(&self, theme: &Theme, screen: Rect) -> bool {
+    pub(crate) fn fits_essentials(&self, theme: &Theme, screen: Rect) -> bool {
         let width = self.inner_width(screen);
-        let available = usize::from(screen.height.saturating_sub(2));
-        let essential = self.body.paragraphs(0, width).take(self.essential);
-        self.essential == 0 || essential.flatten().count() + self.foot(width, available, theme).len() <= available
+        let available = usize::from(screen.height.saturating_sub(BORDER_LINES));
+        let lines = self.body.wrapped_paragraphs(0, width).take(self.essential_paragraphs).flatten();
+        self.essential_paragraphs == 0 || lines.count() + self.footer_lines(width, available, theme).len() <= available
     }
 
     pub(crate) fn render(&self, theme: &Theme, screen: Rect, buf: &mut Buffer) {
         let screen = screen.intersection(buf.area);
         let width = self.inner_width(screen);
-        let available = usize::from(match self.anchor {
-            DialogPlacement::Center | DialogPlacement::Bare => screen.height.saturating_sub(2),
-            DialogPlacement::Bottom => (screen.height.saturating_mul(2) / 3).saturating_sub(2),
+        let available = usize::from(match self.placement {
+            DialogPlacement::Center | DialogPlacement::Borderless => screen.height.saturating_sub(BORDER_LINES),
+            DialogPlacement::Bottom => (screen.height.saturating_mul(2) / 3).saturating_sub(BORDER_LINES),
         });
-        let foot = self.foot(width, available, theme);
-        let body_height = available.saturating_sub(foot.len());
-        let first = self.first_shown(width, body_height);
-        let body = self.body.paragraphs(first, width).flatten();
+        let footer = self.footer_lines(width, available, theme);
+        let body_height = available.saturating_sub(footer.len());
+        let first = self.first_visible(width, body_height);
+        let body = self.body.wrapped_paragraphs(first, width).flatten();
         let mut lines: Vec<Line<'static>> = body.take(body_height + 1).collect();
         let has_more = lines.len() > body_height;
         lines.truncate(body_height);
-        let shown_height = cells(lines.len());
-        lines.extend(foot);
+        let visible_body_height = cells(lines.len());
+        lines.extend(footer);
 
-        let area = self.place(cells(lines.len()).saturating_add(2), theme, screen, buf);
+        let area = self.prepare_area(cells(lines.len()).saturating_add(BORDER_LINES), theme, screen, buf);
         let frame =
             PaneFrame::titled(&self.title).headline(self.badge.clone()).border(self.border.unwrap_or(theme.key));
-        let inner = match self.anchor {
-            DialogPlacement::Bare => area.inner(Margin::new(0, 1)),
+        let inner = match self.placement {
+            DialogPlacement::Borderless => area.inner(Margin::new(0, 1)),
             _ => frame.render(theme, area, buf),
         };
-        let key_count = key_lines(&self.keys, width, theme).len();
+        let key_line_count = key_lines(&self.keys, width, theme).len();
         let rows = lines.iter().zip(inner.rows());
-        for (line, row) in rows.skip(lines.len().saturating_sub(key_count)) {
-            clickable_keys(line, row);
+        for (line, row) in rows.skip(lines.len().saturating_sub(key_line_count)) {
+            mark_keys_clickable(line, row);
         }
-        let height = shown_height.min(inner.height);
-        self.body.record_targets(first, Rect { height, ..inner });
+        self.body.record_click_targets(first, Rect { height: visible_body_height.min(inner.height), ..inner });
         let paging = self.paging(first, width, body_height);
-        drawn::note(|drawn| drawn.paging = Some(paging));
+        drawn::edit_frame_record(|drawn| drawn.paging = Some(paging));
         Paragraph::new(lines).render(inner, buf);
         if first > 0 || has_more {
-            self.show_position(first, has_more, theme, area, buf);
+            self.render_scroll_position(first, has_more, theme, area, buf);
         }
     }
 
     /// Returns the pinned text and the keys, separated by blank lines where there is room for them.
-    fn foot(&self, width: u16, available: usize, theme: &Theme) -> Vec<Line<'static>> {
+    fn footer_lines(&self, width: u16, available: usize, theme: &Theme) -> Vec<Line<'static>> {
         let parts = [self.pinned.lines(width), key_lines(&self.keys, width, theme)];
         let needed: usize = parts.iter().map(Vec::len).sum();
-        let is_spacious = self.anchor != DialogPlacement::Bottom && needed + 2 <= available * 2 / 3;
+        // With its two blank lines, the footer must leave a third of the height to the body.
+        let is_spacious = self.placement != DialogPlacement::Bottom && needed + 2 <= available * 2 / 3;
         let mut lines = Vec::new();
         for part in parts.into_iter().filter(|part| !part.is_empty()) {
-            if is_spacious && !(self.body.is_empty() && lines.is_empty()) {
+            let has_text_above = !self.body.is_empty() || !lines.is_empty();
+            if is_spacious && has_text_above {
                 lines.push(Line::default());
             }
             lines.extend(part);
@@ -153,10 +153,10 @@ impl Dialog {
     }
 
     /// Returns the earliest start from which the paragraphs before `end` all fit into `height` lines.
-    fn start_for(&self, end: usize, width: u16, height: usize) -> usize {
+    fn earliest_start(&self, end: usize, width: u16, height: usize) -> usize {
         let mut used = 0;
         let fits = |&index: &usize| {
-            let lines = self.body.paragraphs(index, width).next();
+            let lines = self.body.wrapped_paragraphs(index, width).next();
             used += lines.map_or(0, |lines| lines.len());
             used <= height
         };
@@ -165,10 +165,10 @@ impl Dialog {
     }
 
     /// Returns the first paragraph to show in a body of `height` lines.
-    fn first_shown(&self, width: u16, height: usize) -> usize {
-        let first = self.scroll.min(self.start_for(self.body.len(), width, height));
-        match self.keep_visible.filter(|&index| index < self.body.len()) {
-            Some(index) => first.max(self.start_for(index + 1, width, height)).min(index),
+    fn first_visible(&self, width: u16, height: usize) -> usize {
+        let first = self.scroll.min(self.earliest_start(self.body.paragraph_count(), width, height));
+        match self.keep_visible.filter(|&index| index < self.body.paragraph_count()) {
+            Some(index) => first.max(self.earliest_start(index + 1, width, height)).min(index),
             None => first,
         }
     }
@@ -176,33 +176,34 @@ impl Dialog {
     /// Returns how far the page keys move: a cursor by the paragraphs on screen, or else the text by one full screen.
     fn paging(&self, first: usize, width: u16, height: usize) -> Paging {
         let mut used = 0;
-        let whole = self.body.paragraphs(first, width).take_while(|lines| {
+        let on_screen = self.body.wrapped_paragraphs(first, width).take_while(|lines| {
             used += lines.len();
             used <= height
         });
-        let whole = whole.count().max(1);
+        let on_screen = on_screen.count().max(1);
         if self.keep_visible.is_some() || self.has_cursor() {
-            let page = whole.min(MAX_CURSOR_PAGE).cast_signed();
-            return Paging { up: -page, down: page, end: None };
+            let page = on_screen.min(MAX_CURSOR_PAGE).cast_signed();
+            return Paging { up: -page, down: page, to_end: None };
         }
-        let step = |to: usize| to.cast_signed() - self.scroll.cast_signed();
-        let last = self.start_for(self.body.len(), width, height);
+        let distance_to = |to: usize| to.cast_signed() - self.scroll.cast_signed();
+        let last_start = self.earliest_start(self.body.paragraph_count(), width, height);
         Paging {
-            up: step(self.start_for(first, width, height)),
-            down: step(last.min(first + whole)),
-            end: Some(step(last)),
+            up: distance_to(self.earliest_start(first, width, height)),
+            down: distance_to(last_start.min(first + on_screen)),
+            to_end: Some(distance_to(last_start)),
         }
     }
 
     /// Checks whether the arrow keys move a cursor, and do not scroll.
     fn has_cursor(&self) -> bool {
-        self.anchor == DialogPlacement::Bottom || self.keys.iter().any(|hint| hint.key == "↑↓")
+        self.placement == DialogPlacement::Bottom || self.keys.iter().any(|hint| hint.key == "↑↓")
     }
 
-    /// Clears the area of the dialog with a margin, and dims the panes around one in the middle.
-    fn place(&self, height: u16, theme: &Theme, screen: Rect, buf: &mut Buffer) -> Rect {
+    /// Returns the area of a dialog of `height` lines. Clears it with a margin, and dims the panes around a centered
+    /// one.
+    fn prepare_area(&self, height: u16, theme: &Theme, screen: Rect, buf: &mut Buffer) -> Rect {
         let height = height.min(screen.height);
-        let y = match self.anchor {
+        let y = match self.placement {
             DialogPlacement::Center => {
                 // Not every terminal can dim text, and dimmed gray is too dark to read.
                 let dimmed =
@@ -211,7 +212,7 @@ impl Dialog {
                 screen.y + (screen.height - height).div_ceil(2)
             }
             DialogPlacement::Bottom => screen.bottom() - height,
-            DialogPlacement::Bare => {
+            DialogPlacement::Borderless => {
                 Clear.render(screen, buf);
                 screen.y
             }
@@ -223,9 +224,11 @@ impl Dialog {
         Rect::new(screen.x + side, y, width, height)
     }
 
-    fn show_position(&self, first: usize, has_more: bool, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let last = self.body.len().saturating_sub(1);
-        let mut position = ScrollbarState::new(self.body.len()).position(if has_more { first } else { last });
+    /// Draws the scrollbar, and a clickable hint on the bottom border that says where the hidden text is.
+    fn render_scroll_position(&self, first: usize, has_more: bool, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let last = self.body.paragraph_count().saturating_sub(1);
+        let mut position =
+            ScrollbarState::new(self.body.paragraph_count()).position(if has_more { first } else { last });
         let track = area.inner(Margin::new(0, 1));
         if !track.is_empty() {
             scrollbar().render(track, buf, &mut position);
@@ -233,13 +236,13 @@ impl Dialog {
         let (more, key) = if has_more { (" ↓ more ", KeyCode::PageDown) } else { (" ↑ more ", KeyCode::PageUp) };
         let border = area.inner(Margin::new(1, 0));
         if let Some(bottom) = border.rows().next_back() {
-            drawn::clickable(bottom, ClickTarget::Key(key));
+            drawn::mark_clickable(bottom, ClickTarget::Key(key));
         }
         put_right(buf, border, (0, area.height.saturating_sub(1)), more, theme.key);
     }
 }
 
-/// Returns the value of a form field. With the focus it has a cursor, and a proposed value is highlighted as selected text.
+/// Returns the value of a form field. With the focus it has a cursor, and a proposed value looks like selected text.
 pub(crate) fn field_spans(field: &TextField, has_focus: bool, theme: &Theme) -> Vec<Span<'static>> {
     let value = field.value().to_owned();
     if !has_focus {
@@ -252,14 +255,14 @@ pub(crate) fn field_spans(field: &TextField, has_focus: bool, theme: &Theme) -> 
 }
 
 /// Adds the names that match a field, `indent` columns from the left edge of a dialog of 80 columns.
-pub(crate) fn add_choice(body: &mut Prose, choice: &NameChoice, indent: u16, theme: &Theme) {
+pub(crate) fn add_name_choices(body: &mut Prose, choice: &NameChoice, indent: u16, theme: &Theme) {
     const LISTED_NAMES: usize = 6;
-    let room = PaneFrame::inner_width(80).saturating_sub(indent);
+    let max_width = PaneFrame::inner_width(80).saturating_sub(indent);
     let margin = || vec![Span::raw(" ".repeat(indent.into()))];
     let first = (choice.selected + 1).saturating_sub(LISTED_NAMES);
     for (index, name) in choice.matches.iter().enumerate().skip(first).take(LISTED_NAMES) {
         let (_, style) = row_mark(index == choice.selected, theme);
-        body.hanging(margin(), vec![Span::styled(cut_middle(name, room), style)]);
+        body.hanging(margin(), vec![Span::styled(cut_middle(name, max_width), style)]);
         body.clickable(ClickTarget::row(index, choice.selected));
     }
     let more = choice.matches.len().saturating_sub(first + LISTED_NAMES);
@@ -269,24 +272,16 @@ pub(crate) fn add_choice(body: &mut Prose, choice: &NameChoice, indent: u16, the
     }
 }
 
-/// The keys of a field while it lists names.
-pub(crate) const CHOICE_KEYS: [KeyHint; 3] = [CHOOSE, KeyHint::new("Tab", "Complete"), CANCEL];
-pub(crate) const CANCEL: KeyHint = KeyHint::new("Esc", "Cancel");
-pub(crate) const BACK: KeyHint = KeyHint::new("Esc", "Back");
-pub(crate) const CLOSE: KeyHint = KeyHint::new("Esc", "Close");
-pub(crate) const CHOOSE: KeyHint = KeyHint::new("↑↓", "Choose");
-
-pub(crate) fn add_labelled(body: &mut Prose, line: &PlanLine, theme: &Theme) {
-    add_aligned(body, line, 0, theme);
+pub(crate) fn add_plan_line(body: &mut Prose, line: &PlanLine, theme: &Theme) {
+    add_aligned_plan_line(body, line, 0, theme);
 }
 
 /// Adds a line whose label is padded to at least `label_width` characters.
-pub(crate) fn add_aligned(body: &mut Prose, line: &PlanLine, label_width: usize, theme: &Theme) {
+pub(crate) fn add_aligned_plan_line(body: &mut Prose, line: &PlanLine, label_width: usize, theme: &Theme) {
     let label = Span::styled(format!("{:label_width$}", line.label), theme.title);
     body.labelled(label, Span::styled(line.text.clone(), theme.tone(line.tone)));
 }
 
-/// Returns the typed text with a cursor in it.
 pub(crate) fn input_spans(input: &Input, theme: &Theme) -> Vec<Span<'static>> {
     let chars = || input.value().chars();
     let before: String = chars().take(input.cursor()).collect();
@@ -294,13 +289,12 @@ pub(crate) fn input_spans(input: &Input, theme: &Theme) -> Vec<Span<'static>> {
     vec![Span::styled(before, theme.title), Span::styled("▏", theme.key), Span::styled(after, theme.title)]
 }
 
-/// Returns the mark in front of a row, and the style of the row.
 pub(crate) fn row_mark(is_selected: bool, theme: &Theme) -> (Span<'static>, Style) {
     if is_selected { (Span::styled("› ", theme.key), theme.selected) } else { (Span::raw("  "), theme.text) }
 }
 
-/// Pads or shortens `text` to `columns` cells.
-pub(crate) fn fit(text: &str, columns: usize) -> String {
+/// Pads `text` to `columns` cells, or shortens it in the middle.
+pub(crate) fn fit_to_width(text: &str, columns: usize) -> String {
     let text = cut_middle(text, cells(columns));
     let padding = columns.saturating_sub(usize::from(width(&text)));
     text + &" ".repeat(padding)

@@ -30,17 +30,18 @@ pub(crate) struct PaneFrame {
 
 impl PaneFrame {
     /// Returns the frame of a pane, titled with its key and name.
-    pub(crate) fn of(pane: PaneId) -> Self {
+    pub(crate) fn of_pane(pane: PaneId) -> Self {
         Self::titled(format!("{} {}", pane.digit(), pane.title()))
     }
 
-    /// Returns the frame of a pane that shows sizes. Its title gives their age once they are no longer live.
-    pub(crate) fn of_sizes(pane: PaneId, state: &State) -> Self {
-        Self::of(pane).with_age(state)
+    /// Returns the frame of a pane that shows file sizes, which can be out of date.
+    pub(crate) fn of_pane_with_age(pane: PaneId, state: &State) -> Self {
+        Self::of_pane(pane).with_sample_age(state)
     }
 
-    pub(crate) fn with_age(self, state: &State) -> Self {
-        Self { age: state.sample_age(), ..self }
+    /// Adds the age of the last sample of the log dirs to the title, if that sample is no longer live.
+    pub(crate) fn with_sample_age(self, state: &State) -> Self {
+        Self { age: state.sample_age_text(), ..self }
     }
 
     pub(crate) fn titled(title: impl Into<String>) -> Self {
@@ -48,7 +49,7 @@ impl PaneFrame {
     }
 
     /// Appends the name of what is open in the pane: `3 Segments › orders-1`.
-    pub(crate) fn inside(mut self, name: &str) -> Self {
+    pub(crate) fn breadcrumb(mut self, name: &str) -> Self {
         self.title = format!("{} › {name}", self.title);
         self
     }
@@ -65,7 +66,6 @@ impl PaneFrame {
         self
     }
 
-    /// Returns the width of the content of a frame that is `outer` wide.
     pub(crate) fn inner_width(outer: u16) -> u16 {
         outer.saturating_sub(MARGINS)
     }
@@ -76,10 +76,10 @@ impl PaneFrame {
         let age = self.age.map_or_default(|age| format!("({age}) "));
         let available = Self::inner_width(area.width).saturating_sub(width(&age));
         // The headline and the gap before it may shorten a long title down to a third of the frame.
-        let least_title = width(&self.title).min(available / 3);
-        let needed = |span: &Span<'_>| width(&span.content).saturating_add(3);
-        let headline = self.headline.filter(|span| needed(span).saturating_add(least_title) <= available);
-        let title_width = available - headline.as_ref().map_or(0, needed);
+        let min_title_width = width(&self.title).min(available / 3);
+        let width_with_gap = |span: &Span<'_>| width(&span.content).saturating_add(3);
+        let headline = self.headline.filter(|span| width_with_gap(span).saturating_add(min_title_width) <= available);
+        let title_width = available - headline.as_ref().map_or(0, width_with_gap);
         let title_style = self.border.unwrap_or(theme.text).patch(theme.title);
         let title = format!(" {} ", cut_middle(&self.title, title_width));
         // The style is set cell by cell, so that a title does not inherit the color of the border.

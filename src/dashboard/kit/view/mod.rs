@@ -12,14 +12,16 @@ mod table;
 mod theme;
 
 pub(crate) use canvas::cells;
-pub(crate) use charts::{gauge, size_bar, sparkline, stacked_bar, thin_line};
+pub(crate) use charts::{gauge, size_bar, sparkline, stacked_bar, thin_out_curve};
 pub(crate) use dialog::{
-    BACK, CANCEL, CHOICE_KEYS, CHOOSE, CLOSE, Dialog, DialogPlacement, add_aligned, add_choice, add_labelled,
-    field_spans, fit, input_spans, row_mark,
+    Dialog, DialogPlacement, add_aligned_plan_line, add_name_choices, add_plan_line, field_spans, fit_to_width,
+    input_spans, row_mark,
 };
 pub(crate) use frame::{PaneFrame, split_frames};
-pub(crate) use keys::{KeyHint, NEXT_STEP, clickable_keys, key_lines, with_keys};
-pub(crate) use prose::{Prose, flow};
-pub(crate) use table::{Cell, Column, DataTable, Rows, TableRow, rows_of};
+pub(crate) use keys::{
+    BACK, CANCEL, CHOICE_KEYS, CHOOSE, CLOSE, KeyHint, NEXT_STEP, highlight_keys, key_lines, mark_keys_clickable,
+};
+pub(crate) use prose::{Prose, pack_into_lines};
+pub(crate) use table::{Cell, Column, DataTable, TableContent, TableRow, rows_of};
 
 pub use theme::Theme;

@@ -8,7 +8,7 @@ use ratatui::widgets::{Paragraph, Widget as _};
 use unicode_width::UnicodeWidthChar as _;
 
 use super::canvas::cells;
-use super::drawn::{ClickTarget, clickable};
+use super::drawn::{ClickTarget, mark_clickable};
 
 /// The width of the label column of [`Prose::labelled`], gap included.
 const LABEL_WIDTH: usize = 11;
@@ -23,6 +23,7 @@ struct ProseParagraph {
     target: Option<ClickTarget>,
 }
 
+/// A list of paragraphs. They are wrapped only when they are measured or drawn.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Prose {
     entries: Vec<ProseParagraph>,
@@ -50,7 +51,7 @@ impl Prose {
         self.hanging(vec![label.content(padded)], vec![body])
     }
 
-    /// Says what a click on the last paragraph does.
+    /// Sets what a click on the last paragraph does.
     pub(crate) fn clickable(&mut self, target: ClickTarget) -> &mut Self {
         if let Some(entry) = self.entries.last_mut() {
             entry.target = Some(target);
@@ -59,20 +60,20 @@ impl Prose {
     }
 
     /// Records the clickable paragraphs that `area` shows from paragraph `first` on.
-    pub(super) fn record_targets(&self, first: usize, area: Rect) {
+    pub(super) fn record_click_targets(&self, first: usize, area: Rect) {
         if self.entries.iter().all(|entry| entry.target.is_none()) {
             return;
         }
         let mut y = area.y;
-        for (entry, lines) in self.entries.iter().skip(first).zip(self.paragraphs(first, area.width)) {
+        for (entry, lines) in self.entries.iter().skip(first).zip(self.wrapped_paragraphs(first, area.width)) {
             if y >= area.bottom() {
                 return;
             }
-            let place = Rect::new(area.x, y, area.width, cells(lines.len())).intersection(area);
+            let entry_area = Rect::new(area.x, y, area.width, cells(lines.len())).intersection(area);
             if let Some(target) = &entry.target {
-                clickable(place, target.clone());
+                mark_clickable(entry_area, target.clone());
             }
-            y = place.bottom();
+            y = entry_area.bottom();
         }
     }
 
@@ -81,7 +82,7 @@ impl Prose {
     }
 
     /// Returns the number of paragraphs, which is also the index of the next one.
-    pub(crate) fn len(&self) -> usize {
+    pub(crate) fn paragraph_count(&self) -> usize {
         self.entries.len()
     }
 
@@ -89,24 +90,25 @@ impl Prose {
         self.entries.is_empty()
     }
 
-    /// Returns the lines of each paragraph, from paragraph `first` on.
-    pub(crate) fn paragraphs(&self, first: usize, width: u16) -> impl DoubleEndedIterator<Item = Vec<Line<'static>>> {
-        let entries = self.entries.iter().skip(first);
-        entries.map(move |entry| entry.wrap(usize::from(width.max(1))))
+    pub(crate) fn wrapped_paragraphs(
+        &self,
+        first: usize,
+        width: u16,
+    ) -> impl DoubleEndedIterator<Item = Vec<Line<'static>>> {
+        self.entries.iter().skip(first).map(move |entry| entry.wrap(usize::from(width.max(1))))
     }
 
     pub(crate) fn lines(&self, width: u16) -> Vec<Line<'static>> {
-        self.paragraphs(0, width).flatten().collect()
+        self.wrapped_paragraphs(0, width).flatten().collect()
     }
 
-    /// Returns how many lines the text needs at `width`.
     pub(crate) fn height(&self, width: u16) -> u16 {
-        cells(self.paragraphs(0, width).map(|lines| lines.len()).sum())
+        cells(self.wrapped_paragraphs(0, width).map(|lines| lines.len()).sum())
     }
 
     /// Draws the text at the top of `area` and returns the area below it. The caller reserves [`Prose::height`].
     pub(crate) fn render(&self, area: Rect, buf: &mut Buffer) -> Rect {
-        self.record_targets(0, area);
+        self.record_click_targets(0, area);
         let lines = self.lines(area.width);
         let used = cells(lines.len()).min(area.height);
         Paragraph::new(lines).render(area, buf);
@@ -115,7 +117,11 @@ impl Prose {
 }
 
 /// Joins `entries` with `gap` into as many lines of `width` cells as they need. An entry is never split.
-pub(crate) fn flow(entries: impl Iterator<Item = Line<'static>>, gap: &'static str, width: u16) -> Vec<Line<'static>> {
+pub(crate) fn pack_into_lines(
+    entries: impl Iterator<Item = Line<'static>>,
+    gap: &'static str,
+    width: u16,
+) -> Vec<Line<'static>> {
     let mut lines: Vec<Line<'static>> = Vec::new();
     for entry in entries {
         match lines.last_mut() {
@@ -134,25 +140,24 @@ type Glyph = (char, Style);
 impl ProseParagraph {
     fn wrap(&self, width: usize) -> Vec<Line<'static>> {
         let indent: usize = self.prefix.iter().map(Span::width).sum();
-        let whole = self.prefix.iter().chain(&self.body);
-        let is_plain = whole.clone().all(|span| !span.content.contains(char::is_control));
-        if is_plain && whole.clone().map(Span::width).sum::<usize>() <= width {
-            return vec![whole.cloned().collect()];
+        let all_spans = self.prefix.iter().chain(&self.body);
+        let is_printable = all_spans.clone().all(|span| !span.content.contains(char::is_control));
+        if is_printable && all_spans.clone().map(Span::width).sum::<usize>() <= width {
+            return vec![all_spans.cloned().collect()];
         }
         if indent + MIN_TEXT_WIDTH > width {
-            let glyphs = glyphs(whole);
-            return break_lines(&glyphs, width).into_iter().map(line).collect();
+            let glyphs = glyphs(all_spans);
+            return break_lines(&glyphs, width).into_iter().map(to_line).collect();
         }
         let glyphs = glyphs(&self.body);
-        let mut prefix = self.prefix.clone();
+        // The first line starts with the prefix, and each later one with as many spaces.
+        let mut line_start = self.prefix.clone();
         let indented = |glyphs| {
-            let blank = vec![Span::raw(" ".repeat(indent))];
-            let mut spans = std::mem::replace(&mut prefix, blank);
-            spans.extend(line(glyphs).spans);
+            let mut spans = std::mem::replace(&mut line_start, vec![Span::raw(" ".repeat(indent))]);
+            spans.extend(to_line(glyphs).spans);
             Line::from(spans)
         };
-        let lines = break_lines(&glyphs, width - indent);
-        lines.into_iter().map(indented).collect()
+        break_lines(&glyphs, width - indent).into_iter().map(indented).collect()
     }
 }
 
@@ -178,9 +183,8 @@ fn break_lines(mut rest: &[Glyph], width: usize) -> Vec<&[Glyph]> {
             }
             return lines;
         };
-        let candidates = rest.get(..=end).unwrap_or_default();
-        let space = (0..candidates.len()).rfind(|&at| can_break(rest, at));
-        let (head, tail) = rest.split_at(space.filter(|&at| at > 0).unwrap_or(end.max(1)));
+        let last_space = (1..=end).rfind(|&at| can_break(rest, at));
+        let (head, tail) = rest.split_at(last_space.unwrap_or(end.max(1)));
         lines.push(head);
         let spaces = tail.iter().take_while(|(c, _)| *c == ' ').count();
         rest = tail.split_at(spaces).1;
@@ -195,7 +199,8 @@ fn can_break(glyphs: &[Glyph], at: usize) -> bool {
     char_at(at) == Some(' ') && !(follows_digit && precedes_unit)
 }
 
-fn line(glyphs: &[Glyph]) -> Line<'static> {
+/// Joins each run of glyphs that have the same style into a span.
+fn to_line(glyphs: &[Glyph]) -> Line<'static> {
     let span = |run: &[Glyph]| {
         let style = run.first().map_or_default(|glyph| glyph.1);
         Span::styled(run.iter().map(|glyph| glyph.0).collect::<String>(), style)

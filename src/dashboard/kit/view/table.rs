@@ -1,8 +1,9 @@
 //! A table that formats only the rows on screen, sizes its columns to their content and drops optional ones that do not
 //! fit.
 //!
-//! Most panes sort their rows themselves, and say so with `Column::sorted`. Any other table with a cursor *sorts
-//! itself*: it orders the rows by the text of the cells, and reads `2 GiB` or `5 min` as a quantity.
+//! Most panes sort their rows themselves, and say so with `Column::sorted_by_pane`. Any other table with a cursor
+//! *sorts itself*: it orders the rows by the text of the cells, and reads `2 GiB` or `5 min` as a quantity. It reports
+//! its rows and its order to `drawn`, the record of the frame from which clicks and keys are resolved.
 
 use std::cmp::Ordering;
 
@@ -12,23 +13,26 @@ use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{self, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget};
 
-use super::canvas::{cells, cut, put, width};
-use super::drawn::{self, ClickTarget, DrawnTable, Resort, clickable};
+use super::canvas::{cells, cut_end, put, width};
+use super::drawn::{self, ClickTarget, DrawnTable, SortChange, mark_clickable};
 use super::names;
 use super::theme::Theme;
-use crate::dashboard::kit::{SortOrder, cursor, natural};
+use crate::dashboard::kit::{SortOrder, cursor, natural_cmp};
 use crate::terms::Order;
 
 /// The spaces between two columns.
 const GAP: u16 = 2;
 /// A name column is shortened to this before an optional column is dropped.
 const MIN_NAME_WIDTH: u16 = 30;
+/// With no optional column left to drop, a name column is shortened down to this.
+const NARROWEST_NAME_WIDTH: u16 = 8;
 
-/// A column that can be sorted by: its index, and whether it holds quantities.
-type SortColumn = (usize, bool);
-
-/// The index of the column that a table is sorted by, and the direction.
-type Sort = (usize, SortOrder);
+/// The order of a table that sorts itself.
+#[derive(Debug, Clone, Copy)]
+struct ColumnSort {
+    index: usize,
+    order: SortOrder,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ColumnKind {
@@ -48,8 +52,8 @@ pub(crate) struct Column {
     kind: ColumnKind,
     /// Optional columns are dropped in descending order of this; 0 is never dropped.
     drop_order: u8,
-    /// Whether the state orders the rows. If no column says so, the table sorts itself.
-    is_ordered: bool,
+    /// If no column has this, the table sorts itself.
+    is_sorted_by_pane: bool,
     arrow: Option<SortOrder>,
 }
 
@@ -75,7 +79,7 @@ impl Column {
     }
 
     fn new(title: String, kind: ColumnKind) -> Self {
-        Self { title, kind, drop_order: 0, is_ordered: false, arrow: None }
+        Self { title, kind, drop_order: 0, is_sorted_by_pane: false, arrow: None }
     }
 
     /// Lets the column be dropped on a narrow screen. The highest `order` is dropped first.
@@ -84,9 +88,10 @@ impl Column {
         self
     }
 
-    /// Adds an arrow to the title if the table is sorted by this column.
-    pub(crate) fn sorted(mut self, direction: Option<SortOrder>) -> Self {
-        (self.is_ordered, self.arrow) = (true, direction);
+    /// Declares that the pane sorts the rows. `arrow` is `Some` for the column that they are sorted by.
+    pub(crate) fn sorted_by_pane(mut self, arrow: Option<SortOrder>) -> Self {
+        self.is_sorted_by_pane = true;
+        self.arrow = arrow;
         self
     }
 
@@ -109,7 +114,7 @@ impl Column {
 pub(crate) enum Cell<'a> {
     Text(Span<'static>),
     /// Content that depends on the width of its column, such as a bar.
-    Drawn(Box<dyn Fn(u16) -> Vec<Span<'static>> + 'a>),
+    ByWidth(Box<dyn Fn(u16) -> Vec<Span<'static>> + 'a>),
 }
 
 impl<'a> Cell<'a> {
@@ -117,24 +122,24 @@ impl<'a> Cell<'a> {
         Self::Text(Span::styled(text.into(), style))
     }
 
-    pub(crate) fn drawn(draw: impl Fn(u16) -> Vec<Span<'static>> + 'a) -> Self {
-        Self::Drawn(Box::new(draw))
+    pub(crate) fn by_width(draw: impl Fn(u16) -> Vec<Span<'static>> + 'a) -> Self {
+        Self::ByWidth(Box::new(draw))
     }
 
     fn width(&self) -> u16 {
         match self {
             Self::Text(span) => cells(span.width()),
-            Self::Drawn(_) => 0,
+            Self::ByWidth(_) => 0,
         }
     }
 
-    fn line(&self, kind: ColumnKind, width: u16, names: &[String]) -> Line<'static> {
+    fn line(&self, kind: ColumnKind, width: u16, visible_names: &[String]) -> Line<'static> {
         let line = match (self, kind) {
-            (Self::Drawn(draw), _) => Line::from(draw(width)),
+            (Self::ByWidth(draw), _) => Line::from(draw(width)),
             (Self::Text(span), ColumnKind::Name) => {
-                Line::styled(names::shorten(&span.content, width, names), span.style)
+                Line::styled(names::shorten_among(&span.content, width, visible_names), span.style)
             }
-            (Self::Text(span), _) => Line::styled(cut(&span.content, width), span.style),
+            (Self::Text(span), _) => Line::styled(cut_end(&span.content, width), span.style),
         };
         line.alignment(match kind {
             ColumnKind::Number => Alignment::Right,
@@ -174,14 +179,14 @@ impl<'a> TableRow<'a> {
         names.collect()
     }
 
-    fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> ClickTarget {
+    fn click_target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> ClickTarget {
         match cursor {
             Some(cursor) => ClickTarget::row(index, cursor),
-            None => ClickTarget::Listed(index, self.names(columns).into_iter().next().unwrap_or_default()),
+            None => ClickTarget::ListedRow(index, self.names(columns).into_iter().next().unwrap_or_default()),
         }
     }
 
-    /// Removes the shared prefix from its names, and returns whether one had it.
+    /// Replaces the prefix that the host's topics share with `*` in its names, and returns whether one had it.
     fn abbreviate(&mut self, columns: &[Column]) -> bool {
         let mut has_changed = false;
         for (cell, column) in self.cells.iter_mut().zip(columns) {
@@ -201,126 +206,120 @@ impl<'a> TableRow<'a> {
     }
 }
 
-pub(crate) struct Rows<'a, F> {
+/// The content of a table. Rows are formatted on demand, so only those on screen cost anything.
+pub(crate) struct TableContent<'a, F> {
     /// The columns. If all titles are empty, there is no header line.
     pub(crate) columns: &'a [Column],
     pub(crate) len: usize,
     /// The selected row. Without one the table has no column for the cursor and no scrollbar.
     pub(crate) cursor: Option<usize>,
-    /// Formats the row of an index.
-    pub(crate) row: F,
+    pub(crate) format_row: F,
 }
 
-/// Returns one row for each of `items`.
 pub(crate) fn rows_of<'a, 't, T>(
     columns: &'t [Column],
     items: &'t [T],
     cursor: Option<usize>,
     row: impl Fn(&'t T) -> TableRow<'a>,
-) -> Rows<'t, impl Fn(usize) -> TableRow<'a>> {
-    Rows { columns, len: items.len(), cursor, row: move |index: usize| items.get(index).map_or_default(&row) }
+) -> TableContent<'t, impl Fn(usize) -> TableRow<'a>> {
+    TableContent {
+        columns,
+        len: items.len(),
+        cursor,
+        format_row: move |index: usize| items.get(index).map_or_default(&row),
+    }
 }
 
 /// The scroll position of a table. It lives as long as its pane.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct DataTable {
-    offset: usize,
-    /// How many rows fitted at the last frame.
-    page: u16,
-    /// The order of a table that sorts itself.
-    sort: Option<Sort>,
+    first_visible: usize,
+    page_rows: u16,
+    sort: Option<ColumnSort>,
 }
 
 impl DataTable {
-    pub(crate) fn page(&self) -> u16 {
-        self.page
+    /// Returns how many rows fitted at the last frame.
+    pub(crate) fn page_rows(&self) -> u16 {
+        self.page_rows
     }
 
     /// Returns the line of the table on which the last frame drew a row.
-    pub(crate) fn line_of(&self, row: usize) -> usize {
-        row.saturating_sub(self.offset)
+    pub(crate) fn line_of_row(&self, row: usize) -> usize {
+        row.saturating_sub(self.first_visible)
     }
 
-    /// Scrolls so that a row is on this line of the table.
-    pub(crate) fn place(&mut self, row: usize, line: usize) {
-        self.offset = row.saturating_sub(line);
+    pub(crate) fn scroll_row_to_line(&mut self, row: usize, line: usize) {
+        self.first_visible = row.saturating_sub(line);
     }
 
-    /// Applies the sort keys since the last frame, and returns the index of each row in its order. It is empty for the state's order.
-    fn sort<'a>(&mut self, content: &Rows<'_, impl Fn(usize) -> TableRow<'a>>, columns: &mut [Column]) -> Vec<usize> {
-        let sortable = columns.iter().enumerate().filter_map(|(index, column)| {
-            let is_shown = !column.title.is_empty() && !matches!(column.kind, ColumnKind::Flexible { .. });
-            is_shown.then_some((index, column.kind == ColumnKind::Number))
+    /// Applies the sort keys that were pressed since the last frame, and puts the arrow on the chosen column. Returns
+    /// the row indexes from top to bottom, or nothing while no column is chosen.
+    fn sort_rows<'a>(
+        &mut self,
+        rows: &TableContent<'_, impl Fn(usize) -> TableRow<'a>>,
+        columns: &mut [Column],
+    ) -> Vec<usize> {
+        let choices = columns.iter().enumerate().filter_map(|(index, column)| {
+            let is_sortable = !column.title.is_empty() && !matches!(column.kind, ColumnKind::Flexible { .. });
+            let order = if column.kind == ColumnKind::Number { SortOrder::Descending } else { SortOrder::Ascending };
+            is_sortable.then_some(ColumnSort { index, order })
         });
-        let sortable: Vec<SortColumn> = sortable.collect();
-        drawn::note(|drawn| {
-            for change in drawn.resorts.drain(..) {
-                self.sort = changed_sort(self.sort, change, &sortable);
+        let choices: Vec<ColumnSort> = choices.collect();
+        drawn::edit_frame_record(|drawn| {
+            for change in drawn.sort_changes.drain(..) {
+                self.sort = sort_after_change(self.sort, change, &choices);
             }
         });
-        let sorted = self.sort.and_then(|(index, order)| Some((index, order, columns.get_mut(index)?)));
-        let Some((index, direction, column)) = sorted else {
-            return Vec::new();
-        };
-        (column.arrow, column.drop_order) = (Some(direction), 0);
-        let text = |row: usize| match (content.row)(row).cells.get(index) {
+        let Some(ColumnSort { index, order }) = self.sort else { return Vec::new() };
+        let Some(column) = columns.get_mut(index) else { return Vec::new() };
+        column.arrow = Some(order);
+        column.drop_order = 0;
+        let text = |row: usize| match (rows.format_row)(row).cells.get(index) {
             Some(Cell::Text(span)) => span.content.to_string(),
             _ => String::new(),
         };
-        let texts: Vec<String> = (0..content.len).map(text).collect();
-        sorted_indexes(&texts, column.kind == ColumnKind::Number, direction)
+        let texts: Vec<String> = (0..rows.len).map(text).collect();
+        sorted_indexes(&texts, column.kind == ColumnKind::Number, order)
     }
 
     /// Draws the header and the rows around the cursor. The scrollbar is drawn on the frame, two cells right of `area`.
     pub(crate) fn render<'a>(
         &mut self,
-        content: &Rows<'_, impl Fn(usize) -> TableRow<'a>>,
+        content: &TableContent<'_, impl Fn(usize) -> TableRow<'a>>,
         theme: &Theme,
         area: Rect,
         buf: &mut Buffer,
     ) {
         let area = area.intersection(buf.area);
         let mut columns = content.columns.to_vec();
-        let sorts_itself = content.cursor.is_some() && !columns.iter().any(|column| column.is_ordered);
-        let order = if sorts_itself { self.sort(content, &mut columns) } else { Vec::new() };
+        let sorts_itself = content.cursor.is_some() && !columns.iter().any(|column| column.is_sorted_by_pane);
+        let order = if sorts_itself { self.sort_rows(content, &mut columns) } else { Vec::new() };
         let columns = columns.as_slice();
-        let index_at = |place: usize| order.get(place).copied().unwrap_or(place);
-        let place = (content.cursor).map(|cursor| order.iter().position(|index| *index == cursor).unwrap_or(cursor));
-        let header = u16::from(columns.iter().any(|column| !column.title.is_empty()));
-        self.page = area.height.saturating_sub(header);
-        self.scroll_to(content.len, place);
-        let shown = self.offset..content.len.min(self.offset + usize::from(self.page));
-        let shown = shown.map(index_at);
-        let mut rows: Vec<TableRow<'a>> = shown.clone().map(&content.row).collect();
-        for ((index, row), line) in shown.clone().zip(&mut rows).zip(area.rows().skip(header.into())) {
-            clickable(line, row.target(index, content.cursor, columns));
+        let index_at = |row: usize| order.get(row).copied().unwrap_or(row);
+        let cursor_row = content.cursor.map(|cursor| order.iter().position(|index| *index == cursor).unwrap_or(cursor));
+        let header_height = u16::from(has_header(columns));
+        self.page_rows = area.height.saturating_sub(header_height);
+        self.scroll_to(content.len, cursor_row);
+        let visible =
+            (self.first_visible..content.len.min(self.first_visible + usize::from(self.page_rows))).map(index_at);
+        let mut rows: Vec<TableRow<'a>> = visible.clone().map(&content.format_row).collect();
+        for ((index, row), line) in visible.clone().zip(&mut rows).zip(area.rows().skip(header_height.into())) {
+            mark_clickable(line, row.click_target(index, content.cursor, columns));
             if row.abbreviate(columns) {
-                names::request_legend(line);
+                names::request_prefix_legend(line);
             }
         }
 
+        // The gutter has one cell for the cursor and one for a mark.
         let gutter = if content.cursor.is_some() { 2 } else { 0 }.min(area.width);
         let table_area = Rect { x: area.x + gutter, width: area.width - gutter, ..area };
-        let widths = fit(columns, &rows, table_area.width);
-        let mut names: Vec<_> = rows.iter().flat_map(|row| row.names(columns)).collect();
-        names.sort_unstable();
-        let lines = |cells: &[Cell<'_>]| -> Vec<widgets::Cell<'static>> {
-            let all = cells.iter().zip(columns).zip(&widths);
-            all.filter_map(|((cell, column), width)| Some(cell.line(column.kind, (*width)?, &names).into())).collect()
-        };
-        let body = rows.iter().map(|row| widgets::Row::new(lines(&row.cells)));
-        let constraints = widths.iter().flatten().map(|&width| Constraint::Length(width));
-        let mut table = Table::new(body, constraints).column_spacing(GAP).flex(Flex::Start);
-        if header > 0 {
-            let title = |column: &Column| Cell::text(column.heading(), theme.heading());
-            let titles: Vec<_> = columns.iter().map(title).collect();
-            table = table.header(widgets::Row::new(lines(&titles)));
-        }
-        Widget::render(table, table_area, buf);
+        let widths = column_widths(columns, &rows, table_area.width);
+        Widget::render(table_widget(columns, &widths, &rows, theme), table_area, buf);
 
-        for ((index, row), y) in shown.zip(&rows).zip(header..) {
+        for ((index, row), y) in visible.zip(&rows).zip(header_height..) {
             if let Some(banner) = &row.banner {
-                put(buf, table_area, (0, y), &cut(&banner.content, table_area.width), banner.style);
+                put(buf, table_area, (0, y), &cut_end(&banner.content, table_area.width), banner.style);
             }
             if row.is_marked && gutter > 0 {
                 put(buf, area, (1, y), "●", theme.marked);
@@ -330,37 +329,60 @@ impl DataTable {
                 highlight(Rect::new(table_area.x, area.y + y, table_area.width, 1), theme, buf);
             }
         }
-        if let Some(place) = place {
-            self.scrollbar(content.len, theme, area, buf);
-            clickable_titles(columns, &widths, Rect { height: header.min(area.height), ..table_area });
+        if let Some(cursor_row) = cursor_row {
+            self.render_scrollbar(content.len, theme, area, buf);
+            mark_titles_clickable(columns, &widths, Rect { height: header_height.min(area.height), ..table_area });
             let table = if sorts_itself {
-                DrawnTable::SelfSorting { order, place }
+                DrawnTable::SelfSorting { order, cursor_row }
             } else {
-                DrawnTable::Ordered(columns.iter().position(|column| column.arrow.is_some()))
+                DrawnTable::SortedByPane(columns.iter().position(|column| column.arrow.is_some()))
             };
-            drawn::note(|drawn| drawn.table = Some(table));
+            drawn::edit_frame_record(|drawn| drawn.table = Some(table));
         }
     }
 
     fn scroll_to(&mut self, len: usize, cursor: Option<usize>) {
-        let page = usize::from(self.page.max(1));
-        self.offset = match cursor {
-            Some(cursor) => self.offset.clamp((cursor + 1).saturating_sub(page), cursor),
+        let page = usize::from(self.page_rows.max(1));
+        self.first_visible = match cursor {
+            Some(cursor) => self.first_visible.clamp((cursor + 1).saturating_sub(page), cursor),
             None => 0,
         };
-        self.offset = self.offset.min(len.saturating_sub(page));
+        self.first_visible = self.first_visible.min(len.saturating_sub(page));
     }
 
-    fn scrollbar(&self, len: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let page = usize::from(self.page);
+    fn render_scrollbar(&self, len: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let page = usize::from(self.page_rows);
         let track = Rect::new(area.right().saturating_add(1), area.y, 1, area.height);
         let track = track.intersection(buf.area);
         if len <= page || track.is_empty() {
             return;
         }
-        let mut position = ScrollbarState::new(len - page + 1).viewport_content_length(page).position(self.offset);
+        let mut position =
+            ScrollbarState::new(len - page + 1).viewport_content_length(page).position(self.first_visible);
         scrollbar().thumb_style(theme.key).render(track, buf, &mut position);
     }
+}
+
+fn has_header(columns: &[Column]) -> bool {
+    columns.iter().any(|column| !column.title.is_empty())
+}
+
+/// Returns the header and the cells as a ratatui table. A column without a width is left out.
+fn table_widget(columns: &[Column], widths: &[Option<u16>], rows: &[TableRow<'_>], theme: &Theme) -> Table<'static> {
+    let mut names: Vec<_> = rows.iter().flat_map(|row| row.names(columns)).collect();
+    names.sort_unstable();
+    let lines = |cells: &[Cell<'_>]| -> Vec<widgets::Cell<'static>> {
+        let all = cells.iter().zip(columns).zip(widths);
+        all.filter_map(|((cell, column), width)| Some(cell.line(column.kind, (*width)?, &names).into())).collect()
+    };
+    let body = rows.iter().map(|row| widgets::Row::new(lines(&row.cells)));
+    let constraints = widths.iter().flatten().map(|&width| Constraint::Length(width));
+    let mut table = Table::new(body, constraints).column_spacing(GAP).flex(Flex::Start);
+    if has_header(columns) {
+        let titles: Vec<_> = columns.iter().map(|column| Cell::text(column.heading(), theme.heading())).collect();
+        table = table.header(widgets::Row::new(lines(&titles)));
+    }
+    table
 }
 
 /// Returns a scrollbar that is only a thumb on the right border of a frame.
@@ -390,12 +412,12 @@ fn highlight(row: Rect, theme: &Theme, buf: &mut Buffer) {
     }
 }
 
-fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
+fn mark_titles_clickable(columns: &[Column], widths: &[Option<u16>], header: Rect) {
     let mut x = header.x;
     for (index, (column, width)) in columns.iter().zip(widths).enumerate() {
         if let Some(width) = *width {
-            let target = ClickTarget::Column(index, column.title.trim().to_owned());
-            clickable(Rect { x, width, ..header }.intersection(header), target);
+            let target = ClickTarget::ColumnTitle(index, column.title.trim().to_owned());
+            mark_clickable(Rect { x, width, ..header }.intersection(header), target);
             x = x.saturating_add(width).saturating_add(GAP);
         }
     }
@@ -403,8 +425,8 @@ fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
 
 /// Returns the width of each column, or `None` for a dropped one. Optional columns are dropped until the minimum widths
 /// fit. Names then shrink or grow, and flexible columns take what is left.
-fn fit(columns: &[Column], rows: &[TableRow<'_>], available: u16) -> Vec<Option<u16>> {
-    let limits = |(index, column): (usize, &Column)| {
+fn column_widths(columns: &[Column], rows: &[TableRow<'_>], available: u16) -> Vec<Option<u16>> {
+    let min_and_max = |(index, column): (usize, &Column)| {
         let cells = rows.iter().filter_map(|row| row.cells.get(index));
         let title = width(&column.heading());
         let content = cells.map(Cell::width).fold(title, u16::max);
@@ -414,69 +436,67 @@ fn fit(columns: &[Column], rows: &[TableRow<'_>], available: u16) -> Vec<Option<
             ColumnKind::Flexible { min, max } => (min.max(title), max.max(title)),
         })
     };
-    let mut limits: Vec<Option<(u16, u16)>> = columns.iter().enumerate().map(limits).collect();
-    let needed = |limits: &[Option<(u16, u16)>]| {
-        let widths = limits.iter().flatten().map(|limit| limit.0.saturating_add(GAP));
-        widths.fold(0, u16::saturating_add).saturating_sub(GAP)
+    // Each pair is the width so far, which starts at the minimum, and the maximum.
+    let mut widths: Vec<Option<(u16, u16)>> = columns.iter().enumerate().map(min_and_max).collect();
+    let total = |widths: &[Option<(u16, u16)>]| {
+        let with_gaps = widths.iter().flatten().map(|(width, _)| width.saturating_add(GAP));
+        with_gaps.fold(0, u16::saturating_add).saturating_sub(GAP)
     };
-    while needed(&limits) > available {
-        let shown = limits.iter_mut().zip(columns);
-        let optional = shown.filter(|(limit, column)| limit.is_some() && column.drop_order > 0);
-        match optional.max_by_key(|(_, column)| column.drop_order) {
-            Some((limit, _)) => *limit = None,
-            None => break,
-        }
+    while total(&widths) > available {
+        let droppable = widths.iter_mut().zip(columns).filter(|(pair, column)| pair.is_some() && column.drop_order > 0);
+        let Some((pair, _)) = droppable.max_by_key(|(_, column)| column.drop_order) else { break };
+        *pair = None;
     }
-    let mut missing = needed(&limits).saturating_sub(available);
-    let mut spare = available.saturating_sub(needed(&limits));
-    // Names give way or grow first, then the flexible columns share the rest.
-    for (limit, column) in limits.iter_mut().zip(columns) {
-        if let (Some((width, max)), ColumnKind::Name) = (limit, column.kind) {
-            let less = missing.min(width.saturating_sub(8));
+    let mut missing = total(&widths).saturating_sub(available);
+    let mut spare = available.saturating_sub(total(&widths));
+    for (pair, column) in widths.iter_mut().zip(columns) {
+        if let (Some((width, max)), ColumnKind::Name) = (pair, column.kind) {
+            let less = missing.min(width.saturating_sub(NARROWEST_NAME_WIDTH));
             let more = spare.min(*max - *width);
             *width = *width - less + more;
-            (missing, spare) = (missing - less, spare - more);
+            missing -= less;
+            spare -= more;
         }
     }
-    while spare > 0 && limits.iter().flatten().any(|(width, max)| width < max) {
-        let growing = limits.iter_mut().flatten().filter(|(width, max)| width < max);
+    // The flexible columns take one cell each in turn.
+    while spare > 0 && widths.iter().flatten().any(|(width, max)| width < max) {
+        let growing = widths.iter_mut().flatten().filter(|(width, max)| width < max);
         for (width, _) in growing.take(usize::from(spare)) {
             *width += 1;
             spare -= 1;
         }
     }
-    limits.into_iter().map(|limit| Some(limit?.0)).collect()
+    widths.into_iter().map(|pair| pair.map(|(width, _)| width)).collect()
 }
 
-/// Returns the order after a change. Stepping past the last column returns to the pane's own order.
-fn changed_sort(sort: Option<Sort>, change: Resort, columns: &[SortColumn]) -> Option<Sort> {
-    let first_order = |&(index, is_quantity): &SortColumn| {
-        (index, if is_quantity { SortOrder::Descending } else { SortOrder::Ascending })
-    };
-    let reversed = |(index, order): Sort| match order {
-        SortOrder::Ascending => (index, SortOrder::Descending),
-        SortOrder::Descending => (index, SortOrder::Ascending),
+/// Returns the order after a change. `choices` has each sortable column in its usual direction. `None` is the pane's
+/// own order, which comes after the last column.
+fn sort_after_change(current: Option<ColumnSort>, change: SortChange, choices: &[ColumnSort]) -> Option<ColumnSort> {
+    let descending = |sort: ColumnSort| ColumnSort { order: SortOrder::Descending, ..sort };
+    let reversed = |sort: ColumnSort| match sort.order {
+        SortOrder::Ascending => descending(sort),
+        SortOrder::Descending => ColumnSort { order: SortOrder::Ascending, ..sort },
     };
     match change {
-        Resort::Reverse => sort.map(reversed).or(columns.first().map(|column| (column.0, SortOrder::Descending))),
-        Resort::By(index) if sort.is_some_and(|sort| sort.0 == index) => sort.map(reversed),
-        Resort::By(index) => columns.iter().find(|column| column.0 == index).map(first_order).or(sort),
-        Resort::Beside(step) => {
-            let place = sort.and_then(|sort| columns.iter().position(|column| column.0 == sort.0));
-            columns.get(cursor::wrapped(place.unwrap_or(columns.len()), step, columns.len() + 1)).map(first_order)
+        SortChange::Reverse => current.map(reversed).or(choices.first().copied().map(descending)),
+        SortChange::ByColumn(index) if current.is_some_and(|sort| sort.index == index) => current.map(reversed),
+        SortChange::ByColumn(index) => choices.iter().find(|choice| choice.index == index).copied().or(current),
+        SortChange::ByNeighbor(step) => {
+            let at = current.and_then(|sort| choices.iter().position(|choice| choice.index == sort.index));
+            choices.get(cursor::moved_wrapping(at.unwrap_or(choices.len()), step, choices.len() + 1)).copied()
         }
     }
 }
 
 /// Returns the indexes of `texts` in their order. Texts that are not quantities come last among quantities.
 fn sorted_indexes(texts: &[String], is_quantity: bool, order: SortOrder) -> Vec<usize> {
-    let key = |(index, text): (usize, &String)| (index, if is_quantity { magnitude(text) } else { None });
+    let key = |(index, text): (usize, &String)| (index, if is_quantity { parse_quantity(text) } else { None });
     let mut rows: Vec<_> = texts.iter().enumerate().map(key).collect();
     let text = |index: usize| texts.get(index).map_or("", |text| text.trim());
-    rows.order_by(|a, b| {
-        let ascending = match (a.1, b.1) {
+    rows.order_by(|&(index_a, quantity_a), &(index_b, quantity_b)| {
+        let ascending = match (quantity_a, quantity_b) {
             (Some(a), Some(b)) => a.total_cmp(&b),
-            (None, None) => natural(text(a.0), text(b.0)),
+            (None, None) => natural_cmp(text(index_a), text(index_b)),
             (Some(_), None) => return Ordering::Less,
             (None, Some(_)) => return Ordering::Greater,
         };
@@ -485,27 +505,26 @@ fn sorted_indexes(texts: &[String], is_quantity: bool, order: SortOrder) -> Vec<
             SortOrder::Descending => ascending.reverse(),
         }
     });
-    rows.into_iter().map(|row| row.0).collect()
+    rows.into_iter().map(|(index, _)| index).collect()
 }
 
 /// Returns a count, a size in bytes or a duration in seconds.
-fn magnitude(text: &str) -> Option<f64> {
+fn parse_quantity(text: &str) -> Option<f64> {
     let mut words = text.split_whitespace();
     let number = words.next()?.trim_start_matches(['~', '−', '+', '>']).replace(',', "");
     let digits = number.split(|c: char| !c.is_ascii_digit() && c != '.').next()?;
     let unit = words.next().unwrap_or_default();
-    let size = ["KiB", "MiB", "GiB", "TiB", "PiB"].iter().zip(1..).find(|size_unit| *size_unit.0 == unit);
-    let factor = match (unit, size) {
-        (_, Some((_, power))) => 1024_f64.powi(power),
-        ("min", _) => 60.0,
-        ("h", _) => 3600.0,
-        ("d" | "day" | "days", _) => 86_400.0,
-        ("year" | "years", _) => 31_556_952.0,
-        _ => 1.0,
+    let size_unit = ["KiB", "MiB", "GiB", "TiB", "PiB"].into_iter().zip(1..).find(|(name, _)| *name == unit);
+    let factor = match unit {
+        "min" => 60.0,
+        "h" => 3600.0,
+        "d" | "day" | "days" => 86_400.0,
+        "year" | "years" => 31_556_952.0,
+        _ => size_unit.map_or(1.0, |(_, power)| 1024_f64.powi(power)),
     };
     // A duration has up to two parts, as in "2 h 30 min".
     let rest = match unit {
-        "d" | "h" | "min" => magnitude(&words.collect::<Vec<_>>().join(" ")),
+        "d" | "h" | "min" => parse_quantity(&words.collect::<Vec<_>>().join(" ")),
         _ => None,
     };
     Some(digits.parse::<f64>().ok()? * factor + rest.unwrap_or(0.0))
@@ -524,15 +543,15 @@ mod tests {
             Column::flexible("MAP", 4, 8),
             Column::text("NOTE").optional(1),
         ];
-        let row = |index: usize| {
+        let format_row = |index: usize| {
             TableRow::new(vec![
                 Cell::text(format!("orders-{index}"), Style::new()),
                 Cell::text("12 KiB", Style::new()),
-                Cell::drawn(|width| vec![Span::raw("x".repeat(width.into()))]),
+                Cell::by_width(|width| vec![Span::raw("x".repeat(width.into()))]),
                 Cell::text("kept", Style::new()),
             ])
         };
-        let rows = Rows { columns: &columns, len: 9, cursor, row };
+        let rows = TableContent { columns: &columns, len: 9, cursor, format_row };
         let mut buf = Buffer::empty(Rect::new(0, 0, width, 2));
         DataTable::default().render(&rows, &Theme::built_in(false), buf.area, &mut buf);
         to_text(&buf)

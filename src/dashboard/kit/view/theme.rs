@@ -73,8 +73,8 @@ struct ThemeFile {
 
 impl Theme {
     /// Returns the theme of the terminal's own colors, or the one without colors.
-    pub fn built_in(colours: bool) -> Self {
-        let text = if colours { TERMINAL } else { MONO };
+    pub fn built_in(has_colors: bool) -> Self {
+        let text = if has_colors { TERMINAL } else { MONO };
         Self::parse(text).unwrap_or_default()
     }
 
@@ -88,23 +88,23 @@ impl Theme {
     }
 
     pub fn parse(text: &str) -> Result<Self, ThemeError> {
-        let words: ThemeFile = toml::from_str(text)?;
+        let file: ThemeFile = toml::from_str(text)?;
         Ok(Self {
-            text: style("text", &words.text)?,
-            dim: style("dim", &words.dim)?,
-            title: style("title", &words.title)?,
-            key: style("key", &words.key)?,
-            good: style("good", &words.good)?,
-            busy: style("busy", &words.busy)?,
-            warn: style("warn", &words.warn)?,
-            danger: style("danger", &words.danger)?,
-            selected: style("selected", &words.selected)?,
-            marked: style("marked", &words.marked)?,
-            bar: style("bar", &words.bar)?,
-            bar_rest: style("bar_rest", &words.bar_rest)?,
-            tab: style("tab", &words.tab)?,
-            armed: style("armed", &words.armed)?,
-            border: style("border", &words.border)?,
+            text: parse_style("text", &file.text)?,
+            dim: parse_style("dim", &file.dim)?,
+            title: parse_style("title", &file.title)?,
+            key: parse_style("key", &file.key)?,
+            good: parse_style("good", &file.good)?,
+            busy: parse_style("busy", &file.busy)?,
+            warn: parse_style("warn", &file.warn)?,
+            danger: parse_style("danger", &file.danger)?,
+            selected: parse_style("selected", &file.selected)?,
+            marked: parse_style("marked", &file.marked)?,
+            bar: parse_style("bar", &file.bar)?,
+            bar_rest: parse_style("bar_rest", &file.bar_rest)?,
+            tab: parse_style("tab", &file.tab)?,
+            armed: parse_style("armed", &file.armed)?,
+            border: parse_style("border", &file.border)?,
         })
     }
 
@@ -120,8 +120,8 @@ impl Theme {
     pub(crate) fn urgency(&self, urgency: Urgency) -> Style {
         match urgency {
             Urgency::Fine => self.good,
-            Urgency::Busy => self.busy,
-            Urgency::Work => self.warn,
+            Urgency::InProgress => self.busy,
+            Urgency::NeedsAction => self.warn,
             Urgency::Danger => self.danger,
         }
     }
@@ -134,7 +134,7 @@ impl Theme {
         }
     }
 
-    pub(crate) fn level(&self, level: NoticeLevel) -> Style {
+    pub(crate) fn notice_level(&self, level: NoticeLevel) -> Style {
         match level {
             NoticeLevel::Note => self.busy,
             NoticeLevel::Warn => self.warn,
@@ -153,13 +153,13 @@ impl Theme {
 }
 
 /// Parses a style such as `bold white on red`. A color after `on` is the background.
-fn style(role: &'static str, words: &str) -> Result<Style, ThemeError> {
+fn parse_style(role: &'static str, words: &str) -> Result<Style, ThemeError> {
     let mut style = Style::new();
-    let mut on = false;
+    let mut is_background = false;
     for word in words.split_whitespace() {
         let modifier = match word {
             "on" => {
-                on = true;
+                is_background = true;
                 continue;
             }
             "bold" => Modifier::BOLD,
@@ -169,7 +169,7 @@ fn style(role: &'static str, words: &str) -> Result<Style, ThemeError> {
             "reverse" => Modifier::REVERSED,
             _ => {
                 let color: Color = word.parse().map_err(|_| ThemeError::Word { role, word: word.to_owned() })?;
-                style = if std::mem::take(&mut on) { style.bg(color) } else { style.fg(color) };
+                style = if std::mem::take(&mut is_background) { style.bg(color) } else { style.fg(color) };
                 continue;
             }
         };

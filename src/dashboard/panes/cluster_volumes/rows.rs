@@ -12,14 +12,15 @@ pub(crate) fn is_in_front(state: &State) -> bool {
 }
 
 /// Returns the rows that match the filter, and the position of the cursor among them.
-pub(crate) fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
-    let facts = state.shown().cluster.facts.iter().filter(|facts| !facts.is_partial);
-    let passes = |volume: &&BrokerVolume| {
+pub(crate) fn rows_and_cursor(state: &State) -> (Vec<&BrokerVolume>, usize) {
+    // A partial poll has asked only some of the brokers.
+    let facts = state.world_on_screen().cluster.facts.iter().filter(|facts| !facts.is_partial);
+    let matches_filter = |volume: &&BrokerVolume| {
         let broker = format!("broker {}", volume.broker);
         let texts = [broker.as_str(), volume.dir.as_str(), state_label(volume)];
-        state.view.volumes.filter.lets_pass(texts.into_iter())
+        state.view.volumes.filter.accepts(texts.into_iter())
     };
-    let rows: Vec<_> = facts.flat_map(|facts| &facts.volumes).filter(passes).collect();
+    let rows: Vec<_> = facts.flat_map(|facts| &facts.volumes).filter(matches_filter).collect();
     let cursor = state.view.cluster_volumes.as_ref().and_then(|view| {
         let (broker, dir) = view.selected.as_ref()?;
         rows.iter().position(|volume| volume.broker == *broker && volume.dir == *dir)
@@ -28,17 +29,17 @@ pub(crate) fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
 }
 
 /// Returns the log dir under the cursor; `None` unless the table is in front and has a row.
-pub(crate) fn selected(state: &State) -> Option<&BrokerVolume> {
+pub(crate) fn selected_dir(state: &State) -> Option<&BrokerVolume> {
     if !is_in_front(state) {
         return None;
     }
-    let (rows, cursor) = rows(state);
+    let (rows, cursor) = rows_and_cursor(state);
     rows.get(cursor).copied()
 }
 
 /// Returns the view with its cursor moved by `step` rows; it stops at both ends.
-pub(crate) fn moved(state: &State, step: isize) -> ClusterVolumesView {
-    let (rows, place) = rows(state);
-    let row = moved_row(&rows, Some(place), step);
+pub(crate) fn view_moved_by(state: &State, step: isize) -> ClusterVolumesView {
+    let (rows, cursor) = rows_and_cursor(state);
+    let row = moved_row(&rows, Some(cursor), step);
     ClusterVolumesView { selected: row.map(|volume| (volume.broker, volume.dir.clone())) }
 }

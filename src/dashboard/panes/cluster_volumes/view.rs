@@ -1,28 +1,27 @@
-//! Pane 4 after `v`: the log dirs of every broker, worst first.
+//! Draws the log dirs of every broker, worst first. The key `v` shows them in the Volumes pane.
 
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
 
-use super::rows::rows;
+use super::rows::rows_and_cursor;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{
     Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, rows_of, stacked_bar,
 };
 use crate::dashboard::panes::volumes::view::parts::usage_style;
-use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, QUERY_BROKERS, act, binding};
+use crate::dashboard::screen::keymap::{self, Binding, QUERY_BROKERS, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::{BrokerDirState, BrokerVolume};
-use crate::present::leaders::brokers;
+use crate::present::leaders::brokers_text;
 use crate::present::text;
-use crate::present::volumes::{CAVEAT, TITLES, cells};
+use crate::present::volumes::{FOOTNOTE, TITLES, cells};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 
 pub(crate) static CLUSTER_VOLUMES: [Binding; 3] = [
-    binding(&[KeyCode::Char('v')], "v", "Show this host's volumes", act(Action::ClusterVolumes)),
+    binding(&[KeyCode::Char('v')], "v", "Show this host's volumes", act(Action::ToggleClusterVolumes)),
     binding(&[KeyCode::Char('/')], "/", "Filter by dir, state or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
     QUERY_BROKERS,
 ];
@@ -34,16 +33,20 @@ pub(crate) struct ClusterVolumesPane {
 
 impl Pane for ClusterVolumesPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let (rows, cursor) = rows(state);
+        let (rows, cursor) = rows_and_cursor(state);
         let filter = &state.view.volumes.filter;
-        let facts = state.shown().cluster.facts.as_ref();
+        let facts = state.world_on_screen().cluster.facts.as_ref();
         let age = facts.map(|facts| Span::raw(format!("updated {}", text::age(facts.at, state.now))));
-        let mut frame = PaneFrame::of(PaneId::Volumes).border(theme.key).inside("all brokers").headline(age);
+        let mut frame = PaneFrame::of_pane(PaneId::Volumes).border(theme.key).breadcrumb("all brokers").headline(age);
         if filter.is_active() {
-            frame = frame.inside(&format!("/{}", filter.text()));
+            frame = frame.breadcrumb(&format!("/{}", filter.text()));
         }
         let inner = frame.render(theme, area, buf);
-        let inner = status(state, rows.is_empty(), theme).render(inner, buf);
+        let mut status = missing_brokers_text(state, theme);
+        if rows.is_empty() && filter.is_active() {
+            status.text("No log dir matches the filter. Press Esc to clear it.", theme.text);
+        }
+        let inner = status.render(inner, buf);
         let Some(selected) = rows.get(cursor) else {
             return;
         };
@@ -52,17 +55,18 @@ impl Pane for ClusterVolumesPane {
         let [table, below] = Layout::vertical(heights).areas(inner);
         notes.render(below, buf);
         let columns = columns();
-        let rows = rows_of(&columns, &rows, Some(cursor), |volume| TableRow::new(row(volume, theme)));
+        let rows = rows_of(&columns, &rows, Some(cursor), |volume| TableRow::new(dir_cells(volume, theme)));
         self.table.render(&rows, theme, table, buf);
     }
 
     fn on_key(&self, _: &State, key: KeyEvent) -> Option<Action> {
-        let page = self.table.page();
-        keymap::find(&CLUSTER_VOLUMES, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
+        let page = self.table.page_rows();
+        keymap::action_for_key(&CLUSTER_VOLUMES, key, page)
+            .or_else(|| keymap::action_for_key(&keymap::MOVE_KEYS, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        CLUSTER_VOLUMES.iter().chain(&keymap::MOVES).collect()
+        CLUSTER_VOLUMES.iter().chain(&keymap::MOVE_KEYS).collect()
     }
 
     fn key_hints(&self, _: &State) -> Vec<KeyHint> {
@@ -85,7 +89,7 @@ fn columns() -> Vec<Column> {
     ]
 }
 
-fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
+fn dir_cells<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
     let [broker, dir, state, size, free, used, kafka, replicas] = cells(volume);
     let plain = |text| Cell::text(text, theme.text);
     let state_style = match volume.state {
@@ -105,7 +109,7 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
         plain(broker),
         plain(dir),
         Cell::text(state, state_style),
-        Cell::drawn(bar),
+        Cell::by_width(bar),
         Cell::text(used, volume.used_percent.map_or(theme.text, |percent| usage_style(percent, theme))),
         plain(free),
         plain(size),
@@ -114,37 +118,29 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
     ]
 }
 
-/// Says which brokers are missing from the table, or why it is empty.
-fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
-    let cluster = &state.shown().cluster;
+/// Says which brokers are missing from the table, and why. A partial poll has asked only some brokers. The login offer
+/// is `Connection` if no listener accepts a client without a login.
+fn missing_brokers_text(state: &State, theme: &Theme) -> Prose {
+    let cluster = &state.world_on_screen().cluster;
     let mut prose = Prose::default();
-    let complete = cluster.facts.as_ref().filter(|facts| !facts.is_partial);
-    let missing = complete.map(crate::present::replicas::facts::ClusterFacts::without_volumes);
-    match (&cluster.lost, missing) {
-        (Some(_), _) if state.view.broker_login.offer() == LoginOffer::Connection => {
+    if let Some((_, cause)) = &cluster.unreachable_since {
+        if state.view.broker_login.offer() == LoginOffer::Connection {
             prose.text("The cluster needs a login.", theme.warn);
             prose.text(format!("Press {LOGIN_KEY} to {PURPOSE}, or v for the volumes of this host."), theme.text);
-        }
-        (Some((_, cause)), _) => {
+        } else {
             prose.text(format!("No broker answers: {cause}"), theme.warn);
             prose.text("Press r to try again, or v for the volumes of this host.", theme.text);
         }
-        (None, None) if state.setup.subject == ScreenSource::Recording => {
-            prose.text("The log dirs of the other brokers were not recorded at this time.", theme.text);
+    } else if let Some(facts) = cluster.facts.as_ref().filter(|facts| !facts.is_partial) {
+        let missing = facts.brokers_without_volumes();
+        if !missing.is_empty() {
+            let text = format!("No log dirs from {}: down, not answering, or not authorized.", brokers_text(missing));
+            prose.text(text, theme.warn);
         }
-        (None, None) => {
-            prose.text("Asking the brokers for their log dirs.", theme.busy);
-        }
-        (None, Some(ids)) if !ids.is_empty() => {
-            prose.text(
-                format!("No log dirs from {}: down, not answering, or not authorized.", brokers(ids)),
-                theme.warn,
-            );
-        }
-        (None, Some(_)) => {}
-    }
-    if is_empty && state.view.volumes.filter.is_active() {
-        prose.text("No log dir matches the filter. Press Esc to clear it.", theme.text);
+    } else if state.setup.source == ScreenSource::Recording {
+        prose.text("The log dirs of the other brokers were not recorded at this time.", theme.text);
+    } else {
+        prose.text("Asking the brokers for their log dirs.", theme.busy);
     }
     prose
 }
@@ -165,6 +161,6 @@ fn notes(selected: &BrokerVolume, theme: &Theme) -> Prose {
         Span::styled("░", theme.bar_rest),
         Span::raw(" free"),
     ]);
-    prose.text(CAVEAT, theme.text);
+    prose.text(FOOTNOTE, theme.text);
     prose
 }

@@ -1,4 +1,5 @@
-//! The panes of a dedicated controller. It has no partitions, so they take the places of Recovery and Segments.
+//! Decides which panes a dedicated controller gets. It has no partitions, so pages about its quorum and its
+//! metadata log take the places of Recovery and Segments.
 
 pub(crate) mod view;
 
@@ -12,14 +13,14 @@ pub(crate) enum ControllerPage {
 }
 
 impl ControllerPage {
-    /// Returns the page that is shown in the place of `pane`, if there is one.
     pub(crate) fn in_place_of(pane: PaneId, state: &State) -> Option<Self> {
-        let world = state.shown();
+        let world = state.world_on_screen();
         if !world.logs.node_kind.is_controller() {
             return None;
         }
         // Recovery has the findings of a stopped controller, its startup, and the progress of a scan or a job.
-        let is_serving = world.is_broker_running() && world.is_starting().is_none() && world.running().is_none();
+        let is_serving =
+            world.is_broker_running() && world.startup_in_progress().is_none() && world.running_work().is_none();
         match pane {
             PaneId::Recovery if is_serving => Some(Self::Quorum),
             PaneId::Segments => Some(Self::MetadataLog),
@@ -35,7 +36,6 @@ impl ControllerPage {
     }
 }
 
-/// Returns the name of a pane on this host.
 pub(crate) fn pane_title(pane: PaneId, state: &State) -> &'static str {
     ControllerPage::in_place_of(pane, state).map_or(pane.title(), ControllerPage::title)
 }

@@ -1,4 +1,6 @@
-//! Pane 7: the events of krescue and its jobs, drawn by tui-logger.
+//! Draws the dashboard's event log (key 7): the messages of krescue and its jobs, as `tui-logger` stores them.
+//!
+//! A *source* is the target of a log message, such as `audit`. A side panel sets the levels that are shown for each.
 
 use std::cell::Cell;
 
@@ -13,7 +15,7 @@ use tui_logger::{
 };
 
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::canvas::{cut, width};
+use crate::dashboard::kit::view::canvas::{cut_end, width};
 use crate::dashboard::kit::view::{KeyHint, PaneFrame, Prose, Theme, cells};
 use crate::dashboard::screen::keymap::{Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
@@ -21,6 +23,9 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::event_clock::EventClock;
 use crate::present::text;
 use crate::terms::Timestamp;
+
+const SOURCES_WIDTH: u16 = 24;
+const MIN_WIDTH_FOR_SOURCES: u16 = 60;
 
 /// The keys for the help. The pane passes them on to tui-logger, so they have no action.
 static KEYS: [Binding; 4] = [
@@ -30,35 +35,33 @@ static KEYS: [Binding; 4] = [
     binding(&[], "PgUp PgDn End", "Scroll back, forward, or to the end", act(Action::Nothing)),
 ];
 
-pub(crate) struct LogPane {
-    widget: TuiWidgetState,
-    /// Whether lines begin with their time.
-    times: bool,
+pub(crate) struct EventLogPane {
+    widget_state: TuiWidgetState,
+    shows_times: bool,
     shows_sources: Cell<bool>,
     /// Whether the log is scrolled back, so that Esc returns to its end.
     is_scrolled_back: Cell<bool>,
 }
 
-impl std::fmt::Debug for LogPane {
+impl std::fmt::Debug for EventLogPane {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("LogPane").finish_non_exhaustive()
     }
 }
 
-impl LogPane {
-    /// Returns a pane at the log's end; `times` decides whether lines begin with their time.
-    pub(crate) fn new(times: bool) -> Self {
+impl EventLogPane {
+    pub(crate) fn new(shows_times: bool) -> Self {
         Self {
-            widget: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
-            times,
+            widget_state: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
+            shows_times,
             shows_sources: Cell::new(false),
             is_scrolled_back: Cell::new(false),
         }
     }
 
-    /// Draws the newest events, one line each. The pane shows them in full, and the audit too.
-    pub(crate) fn tail(times: bool, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let format = EventFormat::new(times, Length::OneLine, state, theme);
+    /// Draws the newest events for the overview, one line each. It leaves out the routine lines of the audit log.
+    pub(crate) fn render_newest(shows_times: bool, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let format = EventFormat::new(shows_times, MessageLength::OneLine, state, theme);
         let levels = TuiWidgetState::new()
             .set_default_display_level(LevelFilter::Info)
             .set_level_for_target("audit", LevelFilter::Warn);
@@ -67,7 +70,7 @@ impl LogPane {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Length {
+enum MessageLength {
     OneLine,
     Whole,
 }
@@ -75,14 +78,14 @@ enum Length {
 /// Formats an event as its time, its level and its text.
 struct EventFormat {
     clock: Option<(EventClock, TimeZone)>,
-    length: Length,
+    length: MessageLength,
     theme: Theme,
 }
 
 impl EventFormat {
-    fn new(times: bool, length: Length, state: &State, theme: &Theme) -> Self {
+    fn new(shows_times: bool, length: MessageLength, state: &State, theme: &Theme) -> Self {
         Self {
-            clock: times.then(|| (state.view.event_clock.clone(), state.setup.zone.clone())),
+            clock: shows_times.then(|| (state.view.event_clock.clone(), state.setup.zone.clone())),
             length,
             theme: theme.clone(),
         }
@@ -108,14 +111,14 @@ impl LogFormatter for EventFormat {
         };
         let mut prefix = Vec::new();
         if let Some((clock, zone)) = &self.clock {
-            let at = clock.shown_at(Timestamp(event.timestamp.timestamp().as_millisecond()));
+            let at = clock.to_screen_time(Timestamp(event.timestamp.timestamp().as_millisecond()));
             prefix.push(Span::styled(format!("{}  ", text::clock(at, zone)), theme.dim));
         }
         prefix.push(Span::styled(format!("{:<5}  ", event.level), style));
         let message = event.msg().trim();
         let message = match self.length {
-            Length::Whole => message.to_owned(),
-            Length::OneLine => {
+            MessageLength::Whole => message.to_owned(),
+            MessageLength::OneLine => {
                 let indent: usize = prefix.iter().map(Span::width).sum();
                 first_sentences(message, cells(width.saturating_sub(indent)))
             }
@@ -124,12 +127,12 @@ impl LogFormatter for EventFormat {
     }
 }
 
-/// Returns as many whole sentences of `message` as fit into `room` columns, else its beginning.
-fn first_sentences(message: &str, room: u16) -> String {
+/// Returns as many whole sentences of `message` as fit into `max_width` columns, else its beginning.
+fn first_sentences(message: &str, max_width: u16) -> String {
     let ends = message.match_indices(". ").map(|(at, _)| at + 1);
     let candidates = ends.chain([message.len()]).map(|end| message.split_at(end).0);
-    let fitting = candidates.take_while(|text| width(text) <= room).last();
-    fitting.map_or_else(|| cut(message, room), str::to_owned)
+    let fitting = candidates.take_while(|text| width(text) <= max_width).last();
+    fitting.map_or_else(|| cut_end(message, max_width), str::to_owned)
 }
 
 /// Draws a widget of tui-logger, which writes long names past the end of its area.
@@ -146,14 +149,15 @@ fn render_clipped(widget: impl Widget, area: Rect, buf: &mut Buffer) {
     }
 }
 
-impl Pane for LogPane {
+impl Pane for EventLogPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let sources_width = if self.shows_sources.get() && area.width >= 60 { 24 } else { 0 };
+        let sources_width =
+            if self.shows_sources.get() && area.width >= MIN_WIDTH_FOR_SOURCES { SOURCES_WIDTH } else { 0 };
         let widths = [Constraint::Fill(1), Constraint::Length(sources_width)];
         let [events, sources] = Layout::horizontal(widths).areas(area);
-        let events = PaneFrame::of(PaneId::Log).border(theme.key).render(theme, events, buf);
-        let format = EventFormat::new(self.times, Length::Whole, state, theme);
-        render_clipped(format.widget().state(&self.widget), events, buf);
+        let events = PaneFrame::of_pane(PaneId::Log).border(theme.key).render(theme, events, buf);
+        let format = EventFormat::new(self.shows_times, MessageLength::Whole, state, theme);
+        render_clipped(format.widget().state(&self.widget_state), events, buf);
         let sources = PaneFrame::titled("Levels by source").render(theme, sources, buf);
         let levels = TuiLoggerTargetWidget::default()
             .highlight_style(theme.selected)
@@ -161,23 +165,23 @@ impl Pane for LogPane {
             .style_show(theme.text)
             .style_hide(theme.dim)
             .style_off(theme.dim);
-        render_clipped(levels.state(&self.widget), sources, buf);
+        render_clipped(levels.state(&self.widget_state), sources, buf);
     }
 
     fn on_key(&self, _state: &State, key: KeyEvent) -> Option<Action> {
         if key.modifiers.contains(KeyModifiers::CONTROL) {
             return None;
         }
-        let has_sources = self.shows_sources.get();
+        let shows_sources = self.shows_sources.get();
         let event = match key.code {
             KeyCode::Char('v') => {
-                self.shows_sources.set(!has_sources);
+                self.shows_sources.set(!shows_sources);
                 return Some(Action::Nothing);
             }
-            KeyCode::Char('+') if has_sources => TuiWidgetEvent::RightKey,
-            KeyCode::Char('-') if has_sources => TuiWidgetEvent::LeftKey,
-            KeyCode::Up | KeyCode::Char('k') if has_sources => TuiWidgetEvent::UpKey,
-            KeyCode::Down | KeyCode::Char('j') if has_sources => TuiWidgetEvent::DownKey,
+            KeyCode::Char('+') if shows_sources => TuiWidgetEvent::RightKey,
+            KeyCode::Char('-') if shows_sources => TuiWidgetEvent::LeftKey,
+            KeyCode::Up | KeyCode::Char('k') if shows_sources => TuiWidgetEvent::UpKey,
+            KeyCode::Down | KeyCode::Char('j') if shows_sources => TuiWidgetEvent::DownKey,
             KeyCode::PageUp | KeyCode::Up | KeyCode::Char('k') => {
                 self.is_scrolled_back.set(true);
                 TuiWidgetEvent::PrevPageKey
@@ -189,7 +193,7 @@ impl Pane for LogPane {
             }
             _ => return None,
         };
-        self.widget.transition(event);
+        self.widget_state.transition(event);
         Some(Action::Nothing)
     }
 

@@ -1,5 +1,6 @@
 //! Draws the Mirror pane: the flows of MirrorMaker 2, what a failover loses, where each consumer group resumes, and the
-//! findings.
+//! findings (`Lint`). A *flow* is the replication from a source cluster to a target. The page `Groups` without a topic
+//! is the failover plan.
 //!
 //! ```text
 //! ┌ 6 Mirror ─────────────── failover to secondary loses 69 records ┐
@@ -15,8 +16,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect, Spacing};
 use ratatui::text::Span;
 
-use super::state::{MirrorColumn, MirrorItem, MirrorPage, MirrorSection, MirrorView, title};
-use super::text::{self, loss_label, place, severity_label};
+use super::state::{MirrorColumn, MirrorItem, MirrorPage, MirrorSection, MirrorView, lint_title};
+use super::text::{self, lint_subject, loss_label, severity_label};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::SortKey;
 use crate::dashboard::kit::view::{
@@ -29,21 +30,20 @@ use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::mirror::{FailoverPosition, FlowState, PartitionLag, PositionNote};
 use crate::present::mirror::{
-    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, UNKNOWN, age_or_unknown, offset_or_unknown, replayed,
+    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, UNKNOWN, age_or_unknown, offset_or_unknown, replayed_text,
 };
-use crate::present::text::{count, offset, plural, until};
+use crate::present::text::{count, offset, plural, time_until};
 use crate::terms::Timestamp;
 
 /// From this width on, the findings are beside the groups.
-const SIDE_BY_SIDE: u16 = 150;
+const SIDE_BY_SIDE_WIDTH: u16 = 150;
 /// From this height on, the findings are below the groups. A lower frame shows only one of the two.
-const STACKED: u16 = 14;
+const MIN_STACKED_HEIGHT: u16 = 14;
 /// The text about the selection gets at least this many lines, so that the tables rarely move.
 const MIN_TEXT_HEIGHT: u16 = 4;
 /// The lines of a frame around a table: two borders and the header.
 const TABLE_MARGINS: u16 = 3;
-
-/// The place of the lag bar among the columns of partitions.
+/// The index of the lag bar among the columns of partitions.
 const LAG_BAR_COLUMN: usize = 2;
 
 static KEYS: [Binding; 12] = [
@@ -51,17 +51,17 @@ static KEYS: [Binding; 12] = [
         &[KeyCode::Char('f')],
         "f",
         "Show the failover plan; there, set or write the offsets",
-        act(Action::Choose('f')),
+        act(Action::Letter('f')),
     ),
-    binding(&[KeyCode::Char('C')], "C", "Show the checklist of the failover", act(Action::Choose('C'))),
+    binding(&[KeyCode::Char('C')], "C", "Show the checklist of the failover", act(Action::Letter('C'))),
     binding(
         &[KeyCode::Char('E')],
         "E",
         "Export the resume offsets for kafka-consumer-groups.sh",
-        act(Action::Choose('E')),
+        act(Action::Letter('E')),
     ),
-    binding(&[KeyCode::Char('n')], "n", "Go to the findings, or back to the flows", act(Action::Choose('n'))),
-    notes::DETAILS,
+    binding(&[KeyCode::Char('n')], "n", "Go to the findings, or back to the flows", act(Action::Letter('n'))),
+    notes::DETAILS_KEY,
     binding(&[KeyCode::Enter], "Enter", "Open the selected row", act(Action::Enter)),
     binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
     NEXT_COLUMN,
@@ -83,17 +83,18 @@ impl Pane for MirrorPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let view = &state.view.mirror;
         let frame = frame(view).border(theme.key);
-        let Some(Ok(world)) = &state.shown().mirror else {
+        let Some(Ok(mirror)) = &state.world_on_screen().mirror else {
             notes::render(&text::why_unread(state), theme, frame.render(theme, area, buf), buf);
             return;
         };
-        let frame = frame.headline(text::headline(world, view).map(|note| notes::span(note, theme)));
-        let Some((name, details)) = text::selection(state, world) else {
+        let frame = frame.headline(text::headline(mirror, view).map(|note| notes::span(note, theme)));
+        let Some((name, details)) = text::selection_name_and_notes(state, mirror) else {
             notes::render(&text::why_empty(view), theme, frame.render(theme, area, buf), buf);
             return;
         };
-        let tables = MirrorTables { theme, world, view, now: world.clock.unwrap_or(state.now) };
-        // The first page keeps two rows in each of two tables.
+        let tables = MirrorTables { theme, mirror, view, now: mirror.fixed_now.unwrap_or(state.now) };
+        // The first page keeps two rows in each of two tables. Stacked frames share a border line, which is the reason
+        // for each `+ 1` and `- 1` in the heights of this file.
         let min_height = match view.page {
             MirrorPage::Flows => 2 * (TABLE_MARGINS + 2) - 1,
             _ => TABLE_MARGINS + 3,
@@ -104,26 +105,25 @@ impl Pane for MirrorPane {
         if view.page == MirrorPage::Flows {
             self.render_first_page(tables, frame, upper, buf);
         } else {
-            self.render_section(tables, view.section(), frame.render(theme, upper, buf), buf);
+            self.render_section(tables, view.current_section(), frame.render(theme, upper, buf), buf);
         }
         let inner = PaneFrame::titled(name)
-            .headline(Span::styled(text::freshness(state, world), theme.text))
+            .headline(Span::styled(text::freshness_text(state, mirror), theme.text))
             .render(theme, lower, buf);
         notes::render(&details, theme, inner, buf);
     }
 
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
-        let page = match state.view.mirror.section() {
-            MirrorSection::Flows | MirrorSection::Groups => self.groups.page().max(self.flows.page()),
-            MirrorSection::Partitions => self.partitions.page(),
-            MirrorSection::Findings => self.findings.page(),
+        let page = match state.view.mirror.current_section() {
+            MirrorSection::Flows | MirrorSection::Groups => self.groups.page_rows().max(self.flows.page_rows()),
+            MirrorSection::Partitions => self.partitions.page_rows(),
+            MirrorSection::Findings => self.findings.page_rows(),
         };
-        let tables = [&KEYS[..], &keymap::MOVES];
-        tables.iter().find_map(|table| keymap::find(table, key, page))
+        keymap::action_for_key(&KEYS, key, page).or_else(|| keymap::action_for_key(&keymap::MOVE_KEYS, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        KEYS.iter().chain(&keymap::MOVES).collect()
+        KEYS.iter().chain(&keymap::MOVE_KEYS).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
@@ -131,17 +131,18 @@ impl Pane for MirrorPane {
         const CHECKLIST: (&str, &str) = ("C", "Checklist");
         const BACK: (&str, &str) = ("Esc", "Back");
         let view = &state.view.mirror;
-        let has_rows = matches!(&state.shown().mirror, Some(Ok(world)) if world.flows.len() + world.lints.len() > 0);
-        let hints: &[_] = match (&view.page, view.section()) {
+        let has_rows =
+            matches!(&state.world_on_screen().mirror, Some(Ok(mirror)) if mirror.flows.len() + mirror.lints.len() > 0);
+        let hints: &[_] = match (&view.page, view.current_section()) {
             _ if !has_rows => &[("r", "Read"), BACK],
             (_, MirrorSection::Findings) => &[PLAN, ("n", "Flows"), ("d", "Details"), ("/", "Filter")],
             (MirrorPage::Flows, _) => &[PLAN, ("Enter", "Partitions"), ("n", "Findings"), ("/", "Filter")],
             (MirrorPage::Partitions(_), _) => &[PLAN, ("Enter", "Groups"), BACK, ("< >", "Sort")],
             (MirrorPage::Groups(_, Some(_)), _) => &[PLAN, ("x", "Actions"), BACK, ("< >", "Sort")],
-            (MirrorPage::Groups(flow, None), _) if text::is_running(state, &flow.target) => {
+            (MirrorPage::Groups(flow, None), _) if text::is_cluster_running(state, &flow.target) => {
                 &[("f", "Set offsets"), CHECKLIST, ("E", "Export"), ("x", "Actions"), BACK]
             }
-            (MirrorPage::Groups(flow, None), _) if view.exported.as_ref() == Some(flow) => {
+            (MirrorPage::Groups(flow, None), _) if view.exported_flow.as_ref() == Some(flow) => {
                 &[("f", "Write again and show the checklist"), BACK]
             }
             (MirrorPage::Groups(_, None), _) => &[("f", "Write offset files"), CHECKLIST, BACK],
@@ -151,7 +152,7 @@ impl Pane for MirrorPane {
 }
 
 fn frame(view: &MirrorView) -> PaneFrame {
-    let frame = PaneFrame::of(PaneId::Mirror);
+    let frame = PaneFrame::of_pane(PaneId::Mirror);
     let name = match &view.page {
         MirrorPage::Flows if !view.filter.is_active() => return frame,
         MirrorPage::Flows => "Filter".to_owned(),
@@ -159,24 +160,23 @@ fn frame(view: &MirrorView) -> PaneFrame {
         MirrorPage::Groups(_, Some(topic)) => format!("Groups of {topic}"),
         MirrorPage::Groups(_, None) => "Failover Plan".to_owned(),
     };
-    frame.inside(&notes::with_filter(name, &view.filter))
+    frame.breadcrumb(&notes::title_with_filter(name, &view.filter))
 }
 
-/// Returns the numbers of findings and of skipped checks.
 fn findings_headline(tables: MirrorTables<'_>) -> TonedText {
-    let (errors, warnings) = tables.view.lint_counts;
+    let (errors, warnings) = tables.view.errors_and_warnings;
     let tone = match (errors, warnings) {
         (0, 0) => TextTone::Plain,
         (0, _) => TextTone::Warn,
         _ => TextTone::Danger,
     };
-    let skipped = match tables.world.silent as u64 {
+    let skipped = match tables.mirror.skipped_checks as u64 {
         0 => String::new(),
         number => format!(", {} skipped", plural(number, "check", "checks")),
     };
     let errors = plural(errors as u64, "error", "errors");
     let warnings = plural(warnings as u64, "warning", "warnings");
-    tone.note(format!("{errors}, {warnings}{skipped}"))
+    tone.text(format!("{errors}, {warnings}{skipped}"))
 }
 
 impl MirrorPane {
@@ -187,48 +187,49 @@ impl MirrorPane {
             MirrorSection::Groups => (&mut self.groups, "No commit or checkpoint of a group was found."),
             MirrorSection::Findings => (&mut self.findings, "No problems found."),
         };
-        let (items, cursor) = tables.view.rows(section);
+        let (items, cursor) = tables.view.rows_and_cursor(section);
         if !items.is_empty() {
             return tables.render(table, items, cursor, area, buf);
         }
         let reason = if tables.view.filter.is_active() { "No row matches the filter." } else { if_empty };
-        notes::render(&[TextTone::Plain.note(reason)], tables.theme, area, buf);
+        notes::render(&[TextTone::Plain.text(reason)], tables.theme, area, buf);
     }
 
     /// Draws the flows, and below them the groups and the findings.
     fn render_first_page(&mut self, tables: MirrorTables<'_>, frame: PaneFrame, area: Rect, buf: &mut Buffer) {
         let MirrorTables { theme, view, .. } = tables;
-        let height = |section| cells(view.rows(section).0.len()).saturating_add(TABLE_MARGINS);
+        let height = |section| cells(view.rows_and_cursor(section).0.len()).saturating_add(TABLE_MARGINS);
         let flows_height = height(MirrorSection::Flows).min((area.height / 3).max(TABLE_MARGINS + 2));
         let [top, rest] = split_frames(area, flows_height);
-        let [groups, findings] = if rest.width >= SIDE_BY_SIDE {
+        let [groups, findings] = if rest.width >= SIDE_BY_SIDE_WIDTH {
             let widths = [Constraint::Fill(3), Constraint::Fill(2)];
             Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(rest)
-        } else if rest.height >= STACKED {
+        } else if rest.height >= MIN_STACKED_HEIGHT {
             let findings = height(MirrorSection::Findings).min(rest.height * 2 / 5);
             split_frames(rest, height(MirrorSection::Groups).min(rest.height - findings + 1))
-        } else if view.section() == MirrorSection::Findings {
+        } else if view.current_section() == MirrorSection::Findings {
             [Rect::ZERO, rest]
         } else {
             [rest, Rect::ZERO]
         };
-        // A high column of findings shares its space with the lag of the selected flow.
+        // If the findings leave lines to spare, the partitions of the selected flow that lag most go below them.
         let worst = tables.worst_partitions();
         let spare = findings.height.saturating_sub(height(MirrorSection::Findings).min(findings.height / 2));
-        let [findings, lag] = if rest.width >= SIDE_BY_SIDE && !worst.is_empty() && spare > TABLE_MARGINS {
+        let [findings, lag] = if rest.width >= SIDE_BY_SIDE_WIDTH && !worst.is_empty() && spare > TABLE_MARGINS {
             split_frames(findings, findings.height - spare + 1)
         } else {
             [findings, Rect::ZERO]
         };
         let counts = notes::span(findings_headline(tables), theme);
-        let titled = |title: &str, section: MirrorSection| match PaneFrame::titled(title) {
-            frame if view.section() == section => frame.border(theme.key),
-            frame => frame,
+        let titled = |title: &str, section: MirrorSection| {
+            let frame = PaneFrame::titled(title);
+            if view.current_section() == section { frame.border(theme.key) } else { frame }
         };
-        let of_groups = findings.is_empty().then(|| counts.clone());
+        // If the findings have no room, the frame of the groups shows their counts.
+        let groups_headline = findings.is_empty().then(|| counts.clone());
         let parts = [
             (MirrorSection::Flows, frame, top),
-            (MirrorSection::Groups, titled("Consumer Groups", MirrorSection::Groups).headline(of_groups), groups),
+            (MirrorSection::Groups, titled("Consumer Groups", MirrorSection::Groups).headline(groups_headline), groups),
             (MirrorSection::Findings, titled("Findings", MirrorSection::Findings).headline(counts), findings),
         ];
         let inner = parts.map(|(section, frame, area)| (section, frame.render(theme, area, buf)));
@@ -243,22 +244,20 @@ impl MirrorPane {
 #[derive(Clone, Copy)]
 struct MirrorTables<'a> {
     theme: &'a Theme,
-    world: &'a MirrorState,
+    mirror: &'a MirrorState,
     view: &'a MirrorView,
     now: Timestamp,
 }
 
 impl<'a> MirrorTables<'a> {
-    /// Returns the worst partitions of the selected flow.
     fn worst_partitions(self) -> Vec<MirrorItem> {
-        let Ok(name) = self.view.active_flow(self.world) else {
+        let Ok(name) = self.view.failover_flow(self.mirror) else {
             return Vec::new();
         };
-        let flows = self.world.flows.iter().zip(&self.view.figures).enumerate();
-        let selected = flows.filter(|(_, (flow, _))| flow.name == name);
-        let worst = selected
-            .flat_map(|(of, (_, figures))| figures.worst.iter().map(move |&index| MirrorItem::Partition(of, index)));
-        worst.collect()
+        let mut flows = self.mirror.flows.iter().zip(&self.view.flow_figures).enumerate();
+        flows.find(|(_, (flow, _))| flow.name == name).map_or_default(|(flow_index, (_, figures))| {
+            figures.worst_partitions.iter().map(|&index| MirrorItem::Partition(flow_index, index)).collect()
+        })
     }
 
     fn render(self, table: &mut DataTable, items: &[MirrorItem], cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
@@ -281,15 +280,16 @@ impl<'a> MirrorTables<'a> {
         let sort = self.view.sort_of(section);
         let column = |&kind: &MirrorColumn| {
             let column = match kind {
-                C::Flow | C::Partition | C::Group | C::OnTarget => Column::name(kind.title()),
+                C::Flow | C::SourcePartition | C::Group | C::TargetPartition => Column::name(kind.title()),
                 C::State | C::Tasks | C::Note => Column::text(kind.title()),
                 _ => Column::number(kind.title()),
             };
+            // A narrow screen drops the `optional` columns, the highest number first.
             match kind {
-                _ if kind == sort.column => column.sorted(sort.arrow(kind)),
-                C::Topics | C::NewestCopied | C::Commit => column.optional(3),
-                C::Checkpoint | C::SourceEnd | C::Note => column.optional(2),
-                C::LastSync | C::Heartbeat | C::Tasks | C::CopiedTo => column.optional(1),
+                _ if kind == sort.column => column.sorted_by_pane(sort.arrow(kind)),
+                C::CopiedTopics | C::NewestCopyAge | C::SourceCommit => column.optional(3),
+                C::CheckpointAge | C::SourceEnd | C::Note => column.optional(2),
+                C::LastSyncAge | C::HeartbeatAge | C::Tasks | C::CopiedTo => column.optional(1),
                 _ => column,
             }
         };
@@ -301,34 +301,34 @@ impl<'a> MirrorTables<'a> {
     }
 
     fn cells(self, item: MirrorItem) -> Option<Vec<Cell<'a>>> {
-        let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures.get(of));
+        let flow = |flow_index: usize| self.mirror.flows.get(flow_index).zip(self.view.flow_figures.get(flow_index));
         let cells = |labels: Vec<TonedText>| -> Vec<Cell<'a>> {
             labels.into_iter().map(|label| notes::cell(label, self.theme)).collect()
         };
         Some(match item {
-            MirrorItem::Flow(of) => flow(of).map(|(flow, figures)| cells(self.flow(flow, figures)))?,
-            MirrorItem::Partition(of, index) => {
-                let (flow, figures) = flow(of)?;
+            MirrorItem::Flow(index) => flow(index).map(|(flow, figures)| cells(self.flow_labels(flow, figures)))?,
+            MirrorItem::Partition(flow_index, index) => {
+                let (flow, figures) = flow(flow_index)?;
                 let lag = flow.status.partitions.get(index)?;
-                let mut cells = cells(self.partition(lag));
-                cells.insert(LAG_BAR_COLUMN, self.bar(lag.behind, figures.max_behind));
+                let mut cells = cells(self.partition_labels(lag));
+                cells.insert(LAG_BAR_COLUMN, self.lag_bar(lag.lag_records, figures.max_behind));
                 cells
             }
-            MirrorItem::Group(of, index) => {
-                let (flow, figures) = flow(of)?;
-                cells(group_labels(flow.positions.get(index)?, *figures.groups.get(index)?))
+            MirrorItem::Group(flow_index, index) => {
+                let (flow, figures) = flow(flow_index)?;
+                cells(group_labels(flow.positions.get(index)?, *figures.position_losses.get(index)?))
             }
             MirrorItem::Lint(index) => {
-                let lint = self.world.lints.get(index)?;
-                cells(vec![severity_label(lint), plain(title(lint)), plain(place(lint))])
+                let lint = self.mirror.lints.get(index)?;
+                cells(vec![severity_label(lint), plain(lint_title(lint)), plain(lint_subject(lint))])
             }
         })
     }
 
     /// Returns a bar that is full for the worst partition. An unknown lag has no bar, because an empty one means zero.
-    fn bar(self, behind: Option<u64>, max: u64) -> Cell<'a> {
+    fn lag_bar(self, behind: Option<u64>, max: u64) -> Cell<'a> {
         let theme = self.theme;
-        Cell::drawn(move |width| match behind {
+        Cell::by_width(move |width| match behind {
             Some(behind) => gauge(behind, max, width, theme.warn, theme),
             None => vec![Span::raw("")],
         })
@@ -338,29 +338,26 @@ impl<'a> MirrorTables<'a> {
         plain(age_or_unknown(at, self.now))
     }
 
-    fn flow(self, flow: &MirrorFlow, figures: &FlowFigures) -> Vec<TonedText> {
+    fn flow_labels(self, flow: &MirrorFlow, figures: &FlowFigures) -> Vec<TonedText> {
         let status = &flow.status;
-        let is_stalled = self.world.stalled_since(flow).is_some();
-        let if_active = |note: TonedText| match flow.state {
-            FlowState::Active => note,
-            _ => plain("-"),
-        };
+        let is_stalled = self.mirror.stalled_since(flow).is_some();
+        let if_active = |note: TonedText| if flow.state == FlowState::Active { note } else { plain("-") };
         vec![
             plain(flow.name.to_string()),
             match flow.state {
-                FlowState::Active if status.has_failed() => TextTone::Danger.note("failed"),
-                FlowState::Active if is_stalled => TextTone::Warn.note("stalled"),
-                FlowState::Active => TextTone::Good.note("active"),
+                FlowState::Active if status.has_failed() => TextTone::Danger.text("failed"),
+                FlowState::Active if is_stalled => TextTone::Warn.text("stalled"),
+                FlowState::Active => TextTone::Good.text("active"),
                 FlowState::HeartbeatOnly => plain("heartbeats"),
                 FlowState::Off => plain("disabled"),
-                FlowState::Invalid => TextTone::Danger.note("invalid"),
+                FlowState::Invalid => TextTone::Danger.text("invalid"),
             },
             if_active(loss_label(figures.loss)),
-            if_active(self.age(status.last_sync)),
-            if_active(self.age(status.last_checkpoint)),
-            if_active(self.age(status.heartbeat)),
-            match status.task_state().map(|task| task.state.as_str()) {
-                Some("FAILED") => TextTone::Danger.note("FAILED"),
+            if_active(self.age(status.last_sync_at)),
+            if_active(self.age(status.last_checkpoint_at)),
+            if_active(self.age(status.copied_heartbeat_at)),
+            match status.worst_task_status().map(|task| task.state.as_str()) {
+                Some("FAILED") => TextTone::Danger.text("FAILED"),
                 // A killed worker leaves its tasks RUNNING.
                 Some("RUNNING") if is_stalled => if_active(plain(UNKNOWN)),
                 Some(state) => plain(state),
@@ -373,34 +370,35 @@ impl<'a> MirrorTables<'a> {
         ]
     }
 
-    fn partition(self, lag: &PartitionLag) -> Vec<TonedText> {
-        let about = if lag.retention.is_assumed() { "~" } else { "" };
+    fn partition_labels(self, lag: &PartitionLag) -> Vec<TonedText> {
+        let estimate_mark = if lag.retention_headroom.is_assumed() { "~" } else { "" };
         vec![
             plain(lag.name()),
             loss_label(FailoverLoss::of_partition(lag)),
-            match (lag.copied, lag.behind) {
+            match (lag.last_copied, lag.lag_records) {
                 (None, Some(_)) => plain("-"),
                 (copied, _) => plain(offset_or_unknown(copied)),
             },
-            plain(offset_or_unknown(lag.source.map(|(_, end)| end))),
-            match lag.retention.first() {
-                _ if lag.headroom.is_some_and(|offsets| offsets < 0) => TextTone::Danger.note("deleted"),
-                Some((at, _)) => plain(format!("{about}{}", until(at, self.now))),
-                None if lag.behind == Some(0) => plain("-"),
+            plain(offset_or_unknown(lag.source_range.map(|(_, end)| end))),
+            // A negative headroom means that retention has already deleted records that were not copied.
+            match lag.retention_headroom.first_deletion() {
+                _ if lag.headroom_offsets.is_some_and(|offsets| offsets < 0) => TextTone::Danger.text("deleted"),
+                Some((at, _)) => plain(format!("{estimate_mark}{}", time_until(at, self.now))),
+                None if lag.lag_records == Some(0) => plain("-"),
                 None => plain(UNKNOWN),
             },
-            self.age(lag.newest_copied),
+            self.age(lag.newest_target_timestamp),
         ]
     }
 }
 
 fn plain(text: impl Into<String>) -> TonedText {
-    TextTone::Plain.note(text)
+    TextTone::Plain.text(text)
 }
 
 fn group_labels(failover: &FailoverPosition, loss: FailoverLoss) -> Vec<TonedText> {
     let note = failover.notes.first().map_or("", |note| match note {
-        PositionNote::Active => "active on target",
+        PositionNote::ActiveOnTarget => "active on target",
         PositionNote::Rewound => "rewound",
         PositionNote::TargetAhead => "target ahead",
         PositionNote::BeyondEnd => "past the end",
@@ -412,10 +410,12 @@ fn group_labels(failover: &FailoverPosition, loss: FailoverLoss) -> Vec<TonedTex
     vec![
         plain(&failover.group),
         plain(format!("{}-{}", failover.remote_topic, failover.partition)),
-        plain(offset_or_unknown(failover.upstream)),
-        failover.position.map_or_else(|| TextTone::Warn.note(UNKNOWN), |at| plain(offset(at))),
-        failover.read_again.map_or_else(|| TextTone::Warn.note(UNKNOWN), |records| plain(replayed(Some(records)))),
+        plain(offset_or_unknown(failover.source_commit)),
+        failover.resume_offset.map_or_else(|| TextTone::Warn.text(UNKNOWN), |at| plain(offset(at))),
+        failover
+            .max_replayed
+            .map_or_else(|| TextTone::Warn.text(UNKNOWN), |records| plain(replayed_text(Some(records)))),
         loss_label(loss),
-        TextTone::Warn.note(note),
+        TextTone::Warn.text(note),
     ]
 }

@@ -1,4 +1,4 @@
-//! Pane 1: the summaries of the other panes.
+//! The dashboard's first screen (key 1), which shows a summary of each main pane.
 
 pub(crate) mod state;
 pub(crate) mod update;

@@ -1,16 +1,16 @@
-//! The keys of the overview.
+//! Handles the keys of the overview, the screen with a summary of each main pane.
 
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::state::State;
 
-/// Handles the keys that move the focus of the overview or open the focused pane.
+/// Moves the focus, or opens the focused pane or the verdict. Returns `false` for an action that all panes share.
 pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
     match *action {
-        Action::BesidePane(steps) | Action::MoveBy(steps) => state.view.focus.step(steps),
-        Action::First => state.view.focus.set(PaneId::Recovery),
-        Action::Last => state.view.focus.set(PaneId::Replicas),
-        Action::Enter => state.follow_with(Action::ShowPane(state.view.focus.pane())),
-        Action::Choose('d') => state.follow_with(Action::ShowVerdict),
+        Action::CyclePane(steps) | Action::MoveBy(steps) => state.view.focus.move_by(steps),
+        Action::MoveToFirst => state.view.focus.move_to(PaneId::Recovery),
+        Action::MoveToLast => state.view.focus.move_to(PaneId::Replicas),
+        Action::Enter => state.queue_action(Action::ShowPane(state.view.focus.pane())),
+        Action::Letter('d') => state.queue_action(Action::ShowVerdict),
         _ => return false,
     }
     true

@@ -1,4 +1,6 @@
-//! Draws the record viewer: the batches or the records of a partition, and one record in full.
+//! Draws the record viewer: the batches or the records of a partition, and one record in full. It marks each *loss*:
+//! a range of offsets that a plan or the broker's next startup would lose. The viewer's *grain* says whether its rows
+//! are batches or records.
 //!
 //! ```text
 //! ┌ payments-1 › segment 1,531 › records ───────────── 781 records at risk ┐
@@ -18,74 +20,78 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{InputKind, Viewer, WindowPurpose};
+use super::state::{RecordViewer, ViewerInput, WindowPurpose};
 use crate::dashboard::action::{Action, FormKind};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::SortOrder;
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, field_spans, rows_of, split_frames, with_keys,
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, field_spans, highlight_keys, rows_of,
+    split_frames,
 };
 use crate::dashboard::panes::recovery::view::notes::Viewport;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
-use crate::plan::loss::{Count, LossEntry, OtherCopies, RecordState};
+use crate::plan::AdminAction;
+use crate::plan::loss::{Count, LossAccount, LossEntry, OtherCopies, RecordState};
 use crate::present::account::count_text;
-use crate::present::records::{Grain, Payload, WindowRow, WindowRowContent, loss_labels, offsets_text, readers_text};
+use crate::present::records::{
+    Payload, WindowBatch, WindowRow, WindowRowContent, WindowRowKind, loss_labels, offsets_text, readers_text,
+};
 use crate::present::text;
 
-/// The lines about the selected row, on a low and on a high screen.
-const DETAIL_LINES: [u16; 2] = [3, 5];
-const TALL: u16 = 32;
+/// From this height on, the text about the selected row has five lines instead of three, and previews the value.
+const TALL_HEIGHT: u16 = 32;
 /// After a jump, this many rows are shown before the cursor.
-const CONTEXT: usize = 3;
-
-/// From this width on, a time has its year and a key more room.
-const WIDE: u16 = 110;
+const CONTEXT_ROWS: usize = 3;
+const MIN_WIDTH_FOR_YEAR: u16 = 110;
 
 static KEYS: [Binding; 9] = [
-    binding(&[Char('g')], "g", "Go to an offset or a time", act(Action::Choose('g'))),
-    binding(&[Home], "Home G", "Go to the first or the last record", act(Action::First)),
+    binding(&[Char('g')], "g", "Go to an offset or a time", act(Action::Letter('g'))),
+    binding(&[Home], "Home G", "Go to the first or the last record", act(Action::MoveToFirst)),
     binding(&[Char('/')], "/", "Search the keys, values and headers from here on", act(Action::OpenFilter)),
-    binding(&[Char('n')], "n", "Find the next match", act(Action::Choose('n'))),
-    binding(&[Char(']')], "]", "Go to the next loss, also in another partition", act(Action::Choose(']'))),
-    binding(&[Char('b')], "b", "Switch between records and batches", act(Action::Choose('b'))),
+    binding(&[Char('n')], "n", "Find the next match", act(Action::Letter('n'))),
+    binding(&[Char(']')], "]", "Go to the next loss, also in another partition", act(Action::Letter(']'))),
+    binding(&[Char('b')], "b", "Switch between records and batches", act(Action::Letter('b'))),
     binding(&[Char('T')], "T", "Truncate the partition here", act(Action::OpenForm(FormKind::Truncate))),
-    binding(&[Char('E')], "E", "Export the records from here on", act(Action::Choose('E'))),
+    binding(&[Char('E')], "E", "Export the records from here on", act(Action::Letter('E'))),
     binding(&[Char('r')], "r", "Read the records again", act(Action::Refresh)),
 ];
 
 #[derive(Debug, Default)]
 pub(crate) struct ViewerPane {
     table: DataTable,
-    record: Viewport,
-    /// The id of the window in the last frame, and the line of the cursor in it.
-    last: (u64, usize),
+    record_viewport: Viewport,
+    last_window_id: u64,
+    last_cursor_line: usize,
 }
 
 impl Pane for ViewerPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let Some(viewer) = &state.view.viewer else {
+        let Some(viewer) = &state.view.record_viewer else {
             return;
         };
-        let shown = ShownRecords { state, viewer, theme };
-        let mut frame = PaneFrame::titled(&viewer.partition.name).border(theme.key).headline(shown.headline());
-        let selected = viewer.selected();
+        let formatter = RowFormatter { state, viewer, theme };
+        let mut frame = PaneFrame::titled(&viewer.partition.name).border(theme.key).headline(formatter.headline());
+        let selected = viewer.selected_row();
         if let Some(entry) = selected {
-            frame = frame.inside(&format!("segment {}", text::offset(entry.segment)));
+            frame = frame.breadcrumb(&format!("segment {}", text::offset(entry.segment)));
         }
-        let status = status(viewer, theme);
-        if let (Some(scroll), Some(entry), true) = (viewer.record, selected, status.is_empty()) {
-            let frame = frame.inside(&format!("offset {}", text::offset(entry.first)));
+        let status = status_text(viewer, theme);
+        if let Some((scroll, entry)) = viewer.record_scroll.zip(selected)
+            && status.is_empty()
+        {
+            let frame = frame.breadcrumb(&format!("offset {}", text::offset(entry.first_offset)));
             let inner = frame.render(theme, area, buf);
-            let mut text = shown.facts(entry);
-            shown.add_fields(&mut text, entry);
-            self.record = Viewport::render(text.lines(inner.width), scroll, inner, buf);
-            return self.record.render_hint(("↑↓", PageDown), theme, area, buf);
+            let mut text = formatter.row_details(entry);
+            formatter.add_fields(&mut text, entry);
+            self.record_viewport = Viewport::render(text.lines(inner.width), scroll, inner, buf);
+            return self.record_viewport.render_scroll_hint(("↑↓", PageDown), theme, area, buf);
         }
-        let frame = frame.inside(match viewer.grain() {
-            Grain::Batches => "batches",
-            Grain::Records => "records",
+        let frame = frame.breadcrumb(match viewer.grain() {
+            WindowRowKind::Batches => "batches",
+            WindowRowKind::Records => "records",
         });
         let Some(entry) = selected else {
             let inner = frame.render(theme, area, buf);
@@ -97,27 +103,28 @@ impl Pane for ViewerPane {
             return;
         };
         let width = PaneFrame::inner_width(area.width);
-        let mut detail = if status.is_empty() { shown.facts(entry) } else { status };
-        let [low, high] = DETAIL_LINES;
-        let height = detail.height(width).max(if area.height < TALL { low } else { high });
-        if let (WindowRowContent::Record(_, data), None, true) = (&entry.content, &viewer.input, area.height >= TALL) {
+        let mut detail = if status.is_empty() { formatter.row_details(entry) } else { status };
+        let is_tall = area.height >= TALL_HEIGHT;
+        let height = detail.height(width).max(if is_tall { 5 } else { 3 });
+        let previews_value = is_tall && viewer.input.is_none();
+        if previews_value && let WindowRowContent::Record(_, data) = &entry.content {
             detail.text(data.value.preview(), theme.text);
         }
         let [upper, lower] = split_frames(area, area.height.saturating_sub(height.saturating_add(1)));
         let inner = frame.render(theme, upper, buf);
-        self.render_rows(shown, inner, buf);
+        self.render_rows(formatter, inner, buf);
         let time = entry.timestamp().map(|timestamp| Span::raw(text::date_time(timestamp, &state.setup.zone)));
-        let below = PaneFrame::titled(format!("Offset {}", text::offset(entry.first)));
+        let below = PaneFrame::titled(format!("Offset {}", text::offset(entry.first_offset)));
         detail.render(below.headline(time).border(theme.key).render(theme, lower, buf), buf);
     }
 
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
-        let scroll = state.view.viewer.as_ref()?.record;
-        let page = scroll.map_or(self.table.page(), |_| self.record.height);
-        let tables = [&KEYS[..], &keymap::SORT, &keymap::MOVES];
-        let action = tables.iter().find_map(|table| keymap::find(table, key, page))?;
+        let scroll = state.view.record_viewer.as_ref()?.record_scroll;
+        let page = scroll.map_or(self.table.page_rows(), |_| self.record_viewport.height);
+        let tables = [&KEYS[..], &keymap::SORT_KEYS, &keymap::MOVE_KEYS];
+        let action = tables.iter().find_map(|table| keymap::action_for_key(table, key, page))?;
         Some(match scroll {
-            Some(scroll) => self.record.limit(action, scroll),
+            Some(scroll) => self.record_viewport.clamp_move(action, scroll),
             None => action,
         })
     }
@@ -127,22 +134,22 @@ impl Pane for ViewerPane {
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
-        let Some(viewer) = &state.view.viewer else {
+        let Some(viewer) = &state.view.record_viewer else {
             return Vec::new();
         };
         let hint = KeyHint::new;
-        let back = KeyHint::new("Esc", "Back");
-        let mut hints = match (&viewer.input, viewer.record, viewer.grain()) {
+        let back = hint("Esc", "Back");
+        let mut hints = match (&viewer.input, viewer.record_scroll, viewer.grain()) {
             (Some(_), ..) => return vec![hint("Enter", "Start"), hint("Esc", "Cancel")],
-            _ if viewer.selected().is_none() => return vec![back],
+            _ if viewer.selected_row().is_none() => return vec![back],
             (_, Some(_), _) => return vec![back, hint("↑↓", "Scroll")],
-            (.., Grain::Batches) => vec![back, hint("Enter", "Records")],
-            _ if viewer.selected().is_some_and(|entry| entry.batch().is_none()) => vec![back],
-            (.., Grain::Records) => vec![back, hint("Enter", "Open")],
+            (.., WindowRowKind::Batches) => vec![back, hint("Enter", "Records")],
+            _ if viewer.selected_row().is_some_and(|entry| entry.batch().is_none()) => vec![back],
+            (.., WindowRowKind::Records) => vec![back, hint("Enter", "Open")],
         };
-        let search = if viewer.search.is_empty() { hint("/", "Find") } else { hint("n", "Next") };
+        let search = if viewer.search_text.is_empty() { hint("/", "Find") } else { hint("n", "Next") };
         hints.extend([hint("g", "Go to"), search, hint("T", "Truncate"), hint("E", "Export")]);
-        let has_losses = viewer.account(state).is_some_and(|account| account.entries.len() > 1);
+        let has_losses = viewer.marked_losses(state).is_some_and(|account| account.entries.len() > 1);
         hints.extend(has_losses.then_some(hint("]", "Next loss")));
         hints.extend([hint("b", "Batches or records"), hint("/", "Find")].into_iter().filter(|hint| *hint != search));
         hints
@@ -150,55 +157,87 @@ impl Pane for ViewerPane {
 }
 
 impl ViewerPane {
-    fn render_rows(&mut self, shown: ShownRecords<'_>, area: Rect, buf: &mut Buffer) {
-        let viewer = shown.viewer;
-        if let Some(page) = viewer.page.as_ref().filter(|page| page.id != self.last.0) {
-            // A window that follows the cursor must not move the rows on screen.
-            let line = if matches!(page.purpose, WindowPurpose::Scroll(_)) { self.last.1 } else { CONTEXT };
-            self.table.place(viewer.cursor, line);
-            self.last.0 = page.id;
+    fn render_rows(&mut self, formatter: RowFormatter<'_>, area: Rect, buf: &mut Buffer) {
+        let viewer = formatter.viewer;
+        if let Some(page) = viewer.loaded.as_ref().filter(|page| page.id != self.last_window_id) {
+            // Rows that were read to scroll on must not move the cursor on screen.
+            let is_scrolling = matches!(page.purpose, WindowPurpose::Scroll(_));
+            self.table
+                .scroll_row_to_line(viewer.cursor, if is_scrolling { self.last_cursor_line } else { CONTEXT_ROWS });
+            self.last_window_id = page.id;
         }
-        let columns = shown.columns(area.width);
-        let rows = rows_of(&columns, viewer.entries(), Some(viewer.cursor), |entry| shown.row(entry, area.width));
-        self.table.render(&rows, shown.theme, area, buf);
-        self.last.1 = self.table.line_of(viewer.cursor);
+        let columns = formatter.columns(area.width);
+        let rows = rows_of(&columns, viewer.rows(), Some(viewer.cursor), |entry| formatter.row(entry, area.width));
+        self.table.render(&rows, formatter.theme, area, buf);
+        self.last_cursor_line = self.table.line_of_row(viewer.cursor);
     }
 }
 
 /// Returns the input line, a message, or what is being read. It takes the place of the text about the selected row.
-fn status(viewer: &Viewer, theme: &Theme) -> Prose {
+fn status_text(viewer: &RecordViewer, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     if let Some((kind, field)) = &viewer.input {
         let (label, help) = match kind {
-            InputKind::GoTo => ("Go to ", "An offset, or a time such as 09:41 or 2026-11-30 09:41:07."),
-            InputKind::Search => ("Find ", "Exact text in a key, a value or a header, from the selected row on."),
-            InputKind::Export => ("Export to ", "The committed records from the selected row on, as JSON lines."),
+            ViewerInput::GoTo => ("Go to ", "An offset, or a time such as 09:41 or 2026-11-30 09:41:07."),
+            ViewerInput::Search => ("Find ", "Exact text in a key, a value or a header, from the selected row on."),
+            ViewerInput::Export => ("Export to ", "The committed records from the selected row on, as JSON lines."),
         };
         text.hanging(vec![Span::styled(label, theme.key)], field_spans(field, true, theme));
         if viewer.message.is_none() {
             text.text(help, theme.text);
         }
     }
-    match (&viewer.message, viewer.reading) {
+    match (&viewer.message, viewer.pending_read) {
         (Some(message), _) => text.text(message, theme.warn),
-        (_, Some((_, WindowPurpose::Search))) => text.line(with_keys("Searching… Press Esc to stop.", theme)),
+        (_, Some((_, WindowPurpose::Search))) => text.line(highlight_keys("Searching… Press Esc to stop.", theme)),
         (_, Some((_, WindowPurpose::Jump(_)))) => text.text("Reading…", theme.busy),
         _ => &mut text,
     };
     text
 }
 
+impl RecordViewer {
+    /// Returns the losses to mark: those of the plan, or else those of the next startup.
+    fn marked_losses<'a>(&'a self, state: &'a State) -> Option<&'a LossAccount> {
+        self.plan_loss.as_ref().or(state.world.logs.loss_at_startup())
+    }
+
+    /// Returns the loss that includes a row. If the plan aborts a transaction, only the rows of that producer are lost.
+    fn loss_of<'a>(&'a self, state: &'a State, entry: &WindowRow) -> Option<&'a LossEntry> {
+        let producer = entry.batch().and_then(WindowBatch::transaction_producer);
+        if self.aborted_producer().is_some_and(|aborted| Some(aborted) != producer) {
+            return None;
+        }
+        // A row without a batch is damaged bytes. A plan may not list those, so also search the startup's losses.
+        let of_startup = if entry.batch().is_none() { state.world.logs.loss_at_startup() } else { None };
+        let accounts = self.marked_losses(state).into_iter().chain(of_startup);
+        let mut losses = accounts.flat_map(|account| &account.entries);
+        losses.find(|loss| loss.partition == self.partition.name && entry.is_in(loss))
+    }
+
+    /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.
+    fn aborted_producer(&self) -> Option<i64> {
+        let Overlay::Plan(dialog) = self.covered_dialogs.last()? else {
+            return None;
+        };
+        match &dialog.single_change()?.act {
+            AdminAction::AbortTransaction(abort) => Some(abort.producer_id.0),
+            _ => None,
+        }
+    }
+}
+
 /// Formats the rows of the viewer, and the text about one of them.
 #[derive(Clone, Copy)]
-struct ShownRecords<'a> {
+struct RowFormatter<'a> {
     state: &'a State,
-    viewer: &'a Viewer,
+    viewer: &'a RecordViewer,
     theme: &'a Theme,
 }
 
-impl ShownRecords<'_> {
+impl RowFormatter<'_> {
     /// Returns the color of a loss. Records that have expired or have a proved copy elsewhere are only a warning.
-    fn style(self, loss: &LossEntry) -> Style {
+    fn loss_style(self, loss: &LossEntry) -> Style {
         match (loss.state, loss.other_copies) {
             (RecordState::Expired, _) | (_, OtherCopies::Proved) => self.theme.warn,
             _ => self.theme.danger,
@@ -208,31 +247,30 @@ impl ShownRecords<'_> {
     /// Returns the size of the loss at the cursor, or else of the partition's first one.
     fn headline(self) -> Option<Span<'static>> {
         let viewer = self.viewer;
-        let mut losses = viewer.account(self.state)?.entries.iter();
-        let selected = viewer.selected().and_then(|entry| viewer.loss_of(self.state, entry));
+        let mut losses = viewer.marked_losses(self.state)?.entries.iter();
+        let selected = viewer.selected_row().and_then(|entry| viewer.loss_of(self.state, entry));
         let loss = selected.or_else(|| losses.find(|loss| loss.partition == viewer.partition.name))?;
         let amount = (loss.count != Count::Unknown).then(|| count_text(loss.count))?;
-        Some(Span::styled(format!("{amount} {}", loss_labels(loss).0), self.style(loss)))
+        let (fate, _) = loss_labels(loss);
+        Some(Span::styled(format!("{amount} {fate}"), self.loss_style(loss)))
     }
 
-    fn is_deleted(self, entry: &WindowRow) -> bool {
-        let start = self.viewer.page.as_ref().and_then(|page| page.window.log_start);
-        start.is_some_and(|start| entry.last < start)
+    fn is_below_log_start(self, entry: &WindowRow) -> bool {
+        let start = self.viewer.loaded.as_ref().and_then(|page| page.window.log_start);
+        start.is_some_and(|start| entry.last_offset < start)
     }
 
+    /// Returns the cell of the NOTE column: what happens to the row, and its kind, such as "at risk, tombstone".
     fn note(self, entry: &WindowRow) -> Span<'static> {
         let loss = self.viewer.loss_of(self.state, entry);
-        let fate = match loss {
-            _ if self.is_deleted(entry) => Some("deleted"),
-            loss => loss.map(|loss| loss_labels(loss).0),
-        };
+        let fate = if self.is_below_log_start(entry) { Some("deleted") } else { loss.map(|loss| loss_labels(loss).0) };
         let words: Vec<_> = fate.into_iter().chain(entry.kind()).collect();
-        Span::styled(words.join(", "), loss.map_or(self.theme.warn, |loss| self.style(loss)))
+        Span::styled(words.join(", "), loss.map_or(self.theme.warn, |loss| self.loss_style(loss)))
     }
 
     fn columns(self, available: u16) -> Vec<Column> {
-        let offset = Column::number("OFFSET").sorted(Some(SortOrder::Ascending));
-        if self.viewer.grain() == Grain::Batches {
+        let offset = Column::number("OFFSET").sorted_by_pane(Some(SortOrder::Ascending));
+        if self.viewer.grain() == WindowRowKind::Batches {
             return vec![
                 offset,
                 Column::text("TIME"),
@@ -244,15 +282,15 @@ impl ShownRecords<'_> {
                 Column::text("NOTE"),
             ];
         }
-        let keys = self.viewer.entries().iter().map(|entry| match &entry.content {
+        let keys = self.viewer.rows().iter().map(|entry| match &entry.content {
             WindowRowContent::Record(_, data) => width(&data.key.preview()),
             _ => 0,
         });
-        let key = keys.max().unwrap_or(0).min(available / 4);
+        let key_width = keys.max().unwrap_or(0).min(available / 4);
         vec![
             offset,
             Column::text("TIME"),
-            Column::flexible("KEY", key.min(8), key),
+            Column::flexible("KEY", key_width.min(8), key_width),
             Column::flexible("VALUE", 8, u16::MAX),
             Column::text("NOTE"),
         ]
@@ -262,11 +300,11 @@ impl ShownRecords<'_> {
         let theme = self.theme;
         let plain = |text: String| Cell::text(text, theme.text);
         let time = entry.timestamp().map(|timestamp| text::date_time(timestamp, &self.state.setup.zone));
-        let time = match time.as_deref().unwrap_or("-") {
-            time if available < WIDE && time.len() > 14 => time.split_once('-').map_or(time, |parts| parts.1),
-            time => time,
-        };
-        let mut cells = vec![plain(text::offset(entry.first)), plain(time.to_owned())];
+        // A narrow table drops the year from a time that has a date.
+        let time = time.as_deref().unwrap_or("-");
+        let drops_year = available < MIN_WIDTH_FOR_YEAR && time.len() > "MM-DD hh:mm:ss".len();
+        let time = if drops_year { time.split_once('-').map_or(time, |(_year, rest)| rest) } else { time };
+        let mut cells = vec![plain(text::offset(entry.first_offset)), plain(time.to_owned())];
         let or_dash = |text: Option<String>| plain(text.unwrap_or_else(|| "-".to_owned()));
         match &entry.content {
             WindowRowContent::Damage(text) => {
@@ -277,7 +315,7 @@ impl ShownRecords<'_> {
                 cells.push(plain(data.value.preview()));
             }
             WindowRowContent::Batch(batch) => cells.extend([
-                or_dash(batch.records().map(text::count)),
+                or_dash(batch.record_count().map(text::count)),
                 plain(text::bytes(batch.size)),
                 plain(batch.codec()),
                 or_dash(batch.producer().map(|producer| producer.to_string())),
@@ -289,28 +327,29 @@ impl ShownRecords<'_> {
     }
 
     /// Returns the fate of a row, who has read it, and its batch.
-    fn facts(self, entry: &WindowRow) -> Prose {
+    fn row_details(self, entry: &WindowRow) -> Prose {
         let theme = self.theme;
-        let mut facts = Prose::default();
-        let mut first = Vec::new();
-        if self.is_deleted(entry) {
-            first.push(Span::styled("This is below the log start offset, so Kafka no longer serves it. ", theme.warn));
+        let mut details = Prose::default();
+        let mut spans = Vec::new();
+        if self.is_below_log_start(entry) {
+            spans.push(Span::styled("This is below the log start offset, so Kafka no longer serves it. ", theme.warn));
         } else if let Some(loss) = self.viewer.loss_of(self.state, entry) {
-            let offsets = offsets_text(loss.first_offset.unwrap_or(entry.first), loss.last_offset);
-            first.push(Span::styled(format!("{} {offsets}. ", loss_labels(loss).1), self.style(loss)));
+            let offsets = offsets_text(loss.first_offset.unwrap_or(entry.first_offset), loss.last_offset);
+            let (_, sentence_start) = loss_labels(loss);
+            spans.push(Span::styled(format!("{sentence_start} {offsets}. "), self.loss_style(loss)));
         } else if matches!(entry.content, WindowRowContent::Damage(_)) {
             let step = "The verdict may not include this damage. Type :verify to check it. ";
-            first.push(Span::styled(step, theme.warn));
+            spans.push(Span::styled(step, theme.warn));
         }
-        first.push(Span::styled(readers_text(&self.viewer.commits, entry.first), theme.text));
-        if first.iter().any(|span| !span.content.is_empty()) {
-            facts.line(first);
+        spans.push(Span::styled(readers_text(&self.viewer.group_commits, entry.first_offset), theme.text));
+        if spans.iter().any(|span| !span.content.is_empty()) {
+            details.line(spans);
         }
         match &entry.content {
-            WindowRowContent::Damage(text) => facts.text(text, theme.text),
-            _ => facts.text(entry.batch_text().unwrap_or_default(), theme.text),
+            WindowRowContent::Damage(text) => details.text(text, theme.text),
+            _ => details.text(entry.batch_text().unwrap_or_default(), theme.text),
         };
-        facts
+        details
     }
 
     /// Adds the time, the headers, the key and the value of a record in full.
@@ -331,7 +370,7 @@ impl ShownRecords<'_> {
             text.labelled(label("Header"), Span::raw(format!("{more} more")));
         }
         for (name, payload) in [("Key", &data.key), ("Value", &data.value)] {
-            let (format, lines) = Payload::full(payload);
+            let (format, lines) = Payload::label_and_lines(payload);
             text.labelled(label(name), Span::styled(format, self.theme.key));
             for line in lines {
                 text.hanging(vec![Span::raw("  ")], vec![Span::raw(line)]);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::state::table::ReplicaPage;
-use super::text::{TonedText, details};
+use super::text::{TonedText, details_notes};
 use crate::dashboard::action::Action;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::FOLD_KEY;
@@ -15,29 +15,29 @@ use crate::terms::Timestamp;
 const MAX_PARAGRAPH: usize = 500;
 
 pub(crate) fn on_sample(state: &mut State, mut facts: ClusterFacts) {
-    if state.setup.subject == ScreenSource::Recording {
-        state.view.replicas.replayed.estimate(facts.at, &mut facts.rows, facts.node_id);
+    if state.setup.source == ScreenSource::Recording {
+        state.view.replicas.replay_estimator.update_estimates(facts.at, &mut facts.rows, facts.node_id);
     }
     state.world.cluster.facts = Some(facts);
-    state.world.cluster.lost = None;
+    state.world.cluster.unreachable_since = None;
     // The history needs every sample, and several may arrive between two frames.
     if state.frozen.is_none() {
-        state.view.replicas.touch();
+        state.view.replicas.invalidate();
         state.view.replicas.refresh(&state.world.cluster);
     }
 }
 
 /// Notes that no broker answered. The time of the first failure stays.
-pub(crate) fn on_lost(state: &mut State, cause: String, at: Timestamp) {
-    let lost = &mut state.world.cluster.lost;
+pub(crate) fn on_unreachable(state: &mut State, cause: String, at: Timestamp) {
+    let lost = &mut state.world.cluster.unreachable_since;
     let since = lost.take().map_or(at, |(since, _)| since);
     *lost = Some((since, cause));
 }
 
-/// Takes the replica state of the metadata log on disk.
-pub(crate) fn on_stored(state: &mut State, stored: Arc<ClusterFacts>) {
+/// Takes the leaders and ISRs from the metadata log on disk.
+pub(crate) fn on_disk_facts(state: &mut State, stored: Arc<ClusterFacts>) {
     if state.frozen.is_none() {
-        state.view.replicas.set_stored(stored);
+        state.view.replicas.set_disk_facts(stored);
     }
 }
 
@@ -49,24 +49,25 @@ pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
     match action {
         Action::Enter => view.enter(),
         Action::Back => return view.back(),
-        Action::First if !shows_brokers => view.unpin(),
-        Action::Choose(FOLD_KEY) => view.toggle_fold(),
-        Action::Choose('d') => show_details(state, &details(state)),
-        Action::NextScope => {
+        Action::MoveToFirst if !shows_brokers => view.unpin(),
+        Action::Letter(FOLD_KEY) => view.toggle_fold(),
+        Action::Letter('d') => show_details(state, &details_notes(state)),
+        // These need the list of replicas, and the shared keys then change its scope or its order.
+        Action::NextReplicaScope => {
             view.open_list();
             return false;
         }
-        Action::SortBeside(_) | Action::SortReplicas(_) | Action::TurnOrder if shows_brokers => {
+        Action::ShiftSortColumn(_) | Action::SortReplicas(_) | Action::ReverseOrder if shows_brokers => {
             view.open_list();
             return false;
         }
         // A sample must not change the subject of a command while it is typed, and a new order keeps the selection.
-        Action::OpenCommand
-        | Action::OpenActs
-        | Action::SortBeside(_)
+        Action::OpenCommandLine
+        | Action::OpenMenu
+        | Action::ShiftSortColumn(_)
         | Action::SortReplicas(_)
-        | Action::TurnOrder => {
-            view.pin(&world.cluster);
+        | Action::ReverseOrder => {
+            view.pin_selection(&world.cluster);
             return false;
         }
         _ => return false,
@@ -81,13 +82,13 @@ pub(crate) fn show_details(state: &mut State, notes: &[TonedText]) {
         ..MAX_PARAGRAPH => vec![note.text.as_str()],
         _ => note.text.split_inclusive("; ").collect(),
     });
-    state.view.overlays.push(Overlay::lines("Details", paragraphs.map(str::to_owned).collect()));
+    state.view.overlays.push(Overlay::text("Details", paragraphs.map(str::to_owned).collect()));
 }
 
 /// Returns the dir name of the selected partition. The page of brokers selects none.
 pub(crate) fn selected_partition(state: &State) -> Option<String> {
     let view = &state.view.replicas;
-    let row = view.selected(&state.shown().cluster)?;
+    let row = view.selected_replica(&state.world_on_screen().cluster)?;
     (view.page() != ReplicaPage::Brokers).then(|| row.partition.to_string())
 }
 

@@ -1,4 +1,4 @@
-//! Pane 3: what will happen to each segment.
+//! The Segments pane (key 3), which shows what retention, a startup or a plan will do with each segment.
 
 pub(crate) mod state;
 pub(crate) mod text;

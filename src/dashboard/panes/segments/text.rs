@@ -2,8 +2,10 @@
 //!
 //! A segment's *fate* is what will happen to it, and a `FateTally` counts segments by fate. A *mark* is a range of
 //! offsets that is damaged, or that a startup or a plan would delete. The *map* is the bar that draws the segments.
+//! `StartCut` and `PlanCut` are the fates of what those two delete. A *preview* uses the limits typed in the retention
+//! form.
 
-use super::state::facts::{HostRow, RetentionFacts};
+use super::state::facts::{RetentionFacts, RetentionRow};
 use super::state::map::{MarkKind, SegmentMark};
 use super::state::outlook::RetentionOutlook;
 use crate::dashboard::action::{Operation, PaneId};
@@ -14,7 +16,7 @@ use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{LogFacts, RetainedLog, RetentionReason, RetentionVerdict};
 use crate::present::retention::advice::{AdviceChange, AdviceStep, RetentionAdvice};
 use crate::present::retention::fate::{FateTally, SegmentFate, fate_label};
-use crate::present::retention::{marked_limits_label, reason};
+use crate::present::retention::{limits_with_ignored, reason_text};
 use crate::present::text;
 use crate::terms::GlobalOptions;
 
@@ -23,7 +25,7 @@ pub(crate) fn headline(tally: &FateTally, is_preview: bool) -> (String, SegmentF
     let size = |fate| text::bytes(tally.get(fate).bytes);
     let has = |fate| tally.get(fate).segments > 0;
     let is_partly_unknown = tally.unknown_partitions > 0;
-    let expired = tally.expired();
+    let expired = tally.expired_bytes();
     if expired > 0 {
         let verb = if is_preview { "would" } else { "will" };
         let bound = if is_partly_unknown { "at least " } else { "" };
@@ -44,9 +46,9 @@ pub(crate) fn headline(tally: &FateTally, is_preview: bool) -> (String, SegmentF
     }
 }
 
-/// Returns the counts of the marked segments, as the legend has them.
-pub(crate) fn marks_headline(drawn: &FateTally) -> Option<String> {
-    let part = |fate| match (fate, drawn.get(fate).segments) {
+/// Returns a headline that counts the damaged segments, and those that the plan or else a startup deletes.
+pub(crate) fn marks_headline(tally: &FateTally) -> Option<String> {
+    let part = |fate| match (fate, tally.get(fate).segments) {
         (_, 0) => None,
         (SegmentFate::Damaged, count) => Some(format!("{} damaged", text::count(count))),
         (_, count) => Some(format!("{} to {}", text::count(count), fate_label(fate))),
@@ -58,20 +60,22 @@ pub(crate) fn marks_headline(drawn: &FateTally) -> Option<String> {
 
 /// Returns the part of segment `index`, or of the partition, that a mark covers.
 fn marked_part(mark: &SegmentMark, log: &LogFacts, index: Option<usize>) -> String {
+    if index.is_some_and(|index| mark.covers_segment(log, index)) {
+        return "the whole segment".to_owned();
+    }
     let base = |index: usize| log.segments.get(index).map(|segment| segment.base_offset);
-    let first = text::offset(index.and_then(base).map_or(mark.first, |base| base.max(mark.first)));
-    match mark.end(log).into_iter().chain(index.and_then(|index| base(index + 1))).min() {
-        _ if index.is_some_and(|index| mark.covers(log, index)) => "the whole segment".to_owned(),
+    let first = text::offset(index.and_then(base).map_or(mark.first_offset, |base| base.max(mark.first_offset)));
+    let segment_end = index.and_then(|index| base(index + 1));
+    match mark.end_offset(log).into_iter().chain(segment_end).min() {
         Some(end) => format!("offsets {first} to {}", text::offset(end.plus(-1))),
         None => format!("all from offset {first}"),
     }
 }
 
-/// Returns the reason of a marked segment for a table cell.
 pub(crate) fn mark_reason(mark: &SegmentMark, log: &LogFacts, index: usize) -> String {
     match mark.kind {
         MarkKind::Damage { code, .. } => {
-            format!("{} at {}", crate::present::recovery::code(code), text::offset(mark.first))
+            format!("{} at {}", crate::present::recovery::code_label(code), text::offset(mark.first_offset))
         }
         _ => marked_part(mark, log, Some(index)),
     }
@@ -89,23 +93,27 @@ pub(crate) fn explain_marks<'a>(
         let part = marked_part(mark, log, index);
         match &mark.kind {
             MarkKind::Damage { code, .. } => {
-                format!("Damage at offset {}: {}.", text::offset(mark.first), crate::present::recovery::code(*code))
+                format!(
+                    "Damage at offset {}: {}.",
+                    text::offset(mark.first_offset),
+                    crate::present::recovery::code_label(*code)
+                )
             }
             MarkKind::Plan { .. } => format!("The plan deletes {part}."),
             MarkKind::Diverged => format!("At startup, Kafka would delete {part} to follow the leader."),
-            MarkKind::Recovery { is_refetched: true } => {
+            MarkKind::StartupRecovery { is_refetched: true } => {
                 format!("At startup, Kafka would delete {part}, and refetch from the leader.")
             }
-            MarkKind::Recovery { is_refetched: false } => format!("At startup, Kafka would delete {part}."),
+            MarkKind::StartupRecovery { is_refetched: false } => format!("At startup, Kafka would delete {part}."),
         }
     };
     marks.into_iter().map(explain).collect::<Vec<_>>().join(" ")
 }
 
 /// Explains why there is no map, and which key fills it.
-pub(crate) fn no_facts(state: &State) -> String {
+pub(crate) fn no_facts_text(state: &State) -> String {
     let view = &state.view.segments;
-    if state.setup.subject == ScreenSource::Recording {
+    if state.setup.source == ScreenSource::Recording {
         "A recording holds no segment data. Run krescue on the broker's host to see the segment map.".to_owned()
     } else if state.frozen.is_some() {
         "The screen was paused before the segments were read. Press p to resume.".to_owned()
@@ -115,72 +123,73 @@ pub(crate) fn no_facts(state: &State) -> String {
         format!("Cannot read the segments: {}. Press r to try again.", cause.trim_end_matches('.'))
     } else if state.world.broker.is_none() {
         "No broker is open yet.".to_owned()
-    } else if waits_for_pane(state) {
+    } else if is_read_deferred(state) {
         "Press 3 to read the timestamps of all segments.".to_owned()
     } else {
         "Waiting for the list of partitions…".to_owned()
     }
 }
 
-/// Checks whether the map is read only on request. It costs a seek for each segment, which would delay the verdict and the
-/// repair of a large stopped broker.
-pub(crate) fn waits_for_pane(state: &State) -> bool {
-    const MAX_UNASKED_SEGMENTS: u64 = 2_000;
+/// Checks whether the segments are not read until this pane is opened. Each costs a seek, which would delay the verdict
+/// and the repair of a large stopped broker.
+pub(crate) fn is_read_deferred(state: &State) -> bool {
+    const MAX_SEGMENTS_READ_UNASKED: u64 = 2_000;
     let segments = state.world.logs.rows().filter_map(|row| row.segments);
     state.world.retention.is_none()
         && state.view.pane != PaneId::Segments
         && state.world.is_broker_down()
-        && segments.sum::<u64>() > MAX_UNASKED_SEGMENTS
+        && segments.sum::<u64>() > MAX_SEGMENTS_READ_UNASKED
 }
 
 /// Returns what makes the map incomplete or outdated, one message each.
-pub(crate) fn warnings(state: &State, facts: &RetentionFacts) -> Vec<String> {
+pub(crate) fn map_warnings(state: &State, facts: &RetentionFacts) -> Vec<String> {
     let failed = state.view.segments.error.iter().map(|cause| {
-        let age = text::age(facts.at, state.now);
+        let age = text::age(facts.read_at, state.now);
         format!("This map was read {age}. The last refresh failed: {cause}")
     });
-    let silence = facts.sources.silence.iter();
-    let unasked = silence.map(|cause| format!("Using the files on disk. Could not ask the brokers: {cause}"));
-    let notes = (!facts.notes.is_empty()).then(|| {
-        let warnings = text::plural(facts.notes.len() as u64, "warning", "warnings");
+    // `silence` is the reason why no broker answered.
+    let errors = facts.sources.silence.iter();
+    let unanswered = errors.map(|cause| format!("Using the files on disk. Could not ask the brokers: {cause}"));
+    let notes = (!facts.warnings.is_empty()).then(|| {
+        let warnings = text::plural(facts.warnings.len() as u64, "warning", "warnings");
         format!("Reading the segments gave {warnings}. Press 7 to see the log.")
     });
-    failed.chain(unasked).chain(notes).collect()
+    failed.chain(unanswered).chain(notes).collect()
 }
 
 /// Returns the reason that blocks the oldest blocked segment of a partition, or the most bytes of a topic.
-pub(crate) fn blocker(outlook: &RetentionOutlook, row: &HostRow) -> Option<&'static str> {
+pub(crate) fn blocking_reason(outlook: &RetentionOutlook, row: &RetentionRow) -> Option<&'static str> {
     if outlook.tally(row).get(SegmentFate::Blocked).segments == 0 {
         return None;
     }
     let is_known = |reason: &RetentionReason| *reason != RetentionReason::RetentionUnknown;
     match *row {
-        HostRow::Topic(number) => {
-            let reasons = &outlook.judged.topics.get(number)?.held_by;
-            reasons.iter().map(|blocker| blocker.0).find(is_known).map(reason)
+        RetentionRow::Topic(index) => {
+            let reasons = &outlook.verdicts.topics.get(index)?.held_by;
+            reasons.iter().map(|(cause, _)| *cause).find(is_known).map(reason_text)
         }
-        HostRow::Log(number) => {
-            let segments = outlook.judged.logs.get(number)?.segments.iter();
-            let held = segments.filter(|segment| segment.verdict == RetentionVerdict::Held);
-            held.map(|segment| segment.reason).find(is_known).map(reason)
+        RetentionRow::Partition(index) => {
+            let segments = outlook.verdicts.logs.get(index)?.segments.iter();
+            let blocked = segments.filter(|segment| segment.verdict == RetentionVerdict::Held);
+            blocked.map(|segment| segment.reason).find(is_known).map(reason_text)
         }
     }
 }
 
 /// Returns the limits of a row, including those that Kafka ignores.
-pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &RetentionOutlook, row: &HostRow) -> Option<String> {
-    let log = facts.host.logs.get(*outlook.logs_of(row).first()?)?;
-    Some(marked_limits_label(log, outlook.limits(row)?))
+pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &RetentionOutlook, row: &RetentionRow) -> Option<String> {
+    let log = facts.host.logs.get(*outlook.partition_indexes(row).first()?)?;
+    Some(limits_with_ignored(log, outlook.limits_of(row)?))
 }
 
-/// Returns whether this broker leads the partition or follows another one, or `None` if it does neither or that is unknown.
-fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<bool> {
+/// Returns `true` if this broker leads the partition, `false` if it follows, and `None` if neither is known.
+fn is_leader(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<bool> {
     // The metadata on the disk is out of date until the broker has started.
-    if !facts.host.is_served || world.is_starting().is_some() {
+    if !facts.host.is_served || world.startup_in_progress().is_some() {
         return None;
     }
     // Leaders change far more often than the segments are read.
-    if world.cluster.lost.is_none()
+    if world.cluster.unreachable_since.is_none()
         && let Some(cluster) = world.cluster.facts.as_ref()
         && let Some(node_id) = cluster.node_id
         && let Some(row) = cluster.rows.iter().find(|row| row.partition == log.facts.topic_partition)
@@ -188,23 +197,29 @@ fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<boo
         return Some(row.leader? == node_id);
     }
     let is_sole_replica = log.placement.is_some_and(|placement| placement.replicas == 1);
+    // The only replica of a partition has nobody to follow.
     log.leads.filter(|leads| *leads || !is_sole_replica)
 }
 
 /// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
-pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &RetentionOutlook, row: &HostRow) -> String {
+pub(crate) fn explain_row(
+    state: &State,
+    facts: &RetentionFacts,
+    outlook: &RetentionOutlook,
+    row: &RetentionRow,
+) -> String {
     let tally = outlook.tally(row);
     let mut sentences = Vec::from_iter(match *row {
-        HostRow::Topic(_) => {
-            Some(format!("{}.", text::plural(outlook.logs_of(row).len() as u64, "partition", "partitions")))
+        RetentionRow::Topic(_) => {
+            Some(format!("{}.", text::plural(outlook.partition_indexes(row).len() as u64, "partition", "partitions")))
         }
-        HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
-            let role = match leads(state.shown(), facts, log) {
+        RetentionRow::Partition(index) => facts.host.logs.get(index).map(|log| {
+            let role = match is_leader(state.world_on_screen(), facts, log) {
                 Some(true) => "Leader, on",
                 Some(false) => "Follower, on",
                 None => "On",
             };
-            format!("{role} {}.", state.shown().logs.dir_label(&log.facts.log_dir))
+            format!("{role} {}.", state.world_on_screen().logs.dir_label(&log.facts.log_dir))
         }),
     });
     let limits = if tally.unknown_partitions == 0 { limits_of_row(facts, outlook, row) } else { None };
@@ -216,51 +231,52 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Reten
         sentences.push(format!("Kafka deletes {} before the log start offset.", text::bytes(tally.before_log_start)));
     }
     let size = text::bytes(tally.get(SegmentFate::Blocked).bytes);
-    sentences.extend(blocker(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
+    sentences.extend(blocking_reason(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
     sentences.join(" ")
 }
 
-/// Returns the advice on the open or selected partition, the most important first. It is never empty.
+/// Returns the name of the open or selected partition, and why retention or compaction does not do there what the
+/// settings suggest. The most important advice comes first, and the list is never empty.
 ///
 /// For a topic, it is about the first partition with an unexpected verdict, or else about the largest.
-pub(crate) fn selected(state: &State) -> Option<(String, Vec<RetentionAdvice>)> {
+pub(crate) fn advice_for_selection(state: &State) -> Option<(String, Vec<RetentionAdvice>)> {
     let view = &state.view.segments;
-    let facts = state.shown().retention.as_ref()?;
+    let facts = state.world_on_screen().retention.as_ref()?;
     if view.is_preview() {
         return None;
     }
-    let judged = view.judged();
-    let pair = |number: &usize| facts.host.logs.get(*number).zip(judged.logs.get(*number));
-    let row = match view.open_log(facts) {
-        Some((number, _)) => &HostRow::Log(number),
-        None => view.rows.get(view.host_cursor(facts)?)?,
+    let judged = view.verdicts();
+    let with_verdicts = |index: &usize| facts.host.logs.get(*index).zip(judged.logs.get(*index));
+    let row = match view.find_open_partition(facts) {
+        Some((index, _)) => &RetentionRow::Partition(index),
+        None => view.rows.get(view.row_cursor(facts)?)?,
     };
-    let logs = view.outlook().logs_of(row).iter().filter_map(pair);
-    let surprising = logs.clone().find(|(log, verdicts)| Surprise::of(log, verdicts, facts.host.now).is_some());
+    let logs = view.outlook().partition_indexes(row).iter().filter_map(with_verdicts);
+    let surprising = logs.clone().find(|(log, verdicts)| Surprise::find(log, verdicts, facts.host.now).is_some());
     let (log, verdicts) = surprising.or_else(|| logs.max_by_key(|(log, _)| log.facts.bytes()))?;
     let size = view.compacted_size(log, verdicts);
     let mut all = RetentionAdvice::all(&facts.host, &facts.settings, log, verdicts, size.as_ref());
     let first = all.first_mut()?;
-    if matches!(row, HostRow::Topic(_)) {
+    if matches!(row, RetentionRow::Topic(_)) {
         first.cause = format!("Partition {}: {}", log.facts.dir_name, first.cause);
     }
     Some((log.facts.dir_name.clone(), all))
 }
 
 /// Returns the operation that plans `step`, unless krescue does not plan it or no broker would answer.
-pub(crate) fn operation_of(state: &State, step: &AdviceStep) -> Option<Operation> {
+pub(crate) fn operation_for_step(state: &State, step: &AdviceStep) -> Option<Operation> {
     let AdviceChange::Plan(request) = &step.change else {
         return None;
     };
-    let world = state.shown();
+    let world = state.world_on_screen();
     let is_running = world.retention.as_ref().is_some_and(|facts| facts.host.is_served);
-    let operation = Operation::Change(request.clone());
+    let operation = Operation::ChangeCluster(request.clone());
     let is_reachable = is_running || world.cluster.facts.is_some();
     (is_reachable && operation::rules::refusal(state, &operation).is_none()).then_some(operation)
 }
 
-/// Returns the causes and their steps with the commands, for a dialog.
-pub(crate) fn details(all: Vec<RetentionAdvice>) -> Vec<String> {
+/// Returns the lines of the dialog that lists each cause with its steps and their commands.
+pub(crate) fn advice_lines(all: Vec<RetentionAdvice>) -> Vec<String> {
     let mut lines = Vec::new();
     for advice in all {
         if !lines.is_empty() {
@@ -278,14 +294,15 @@ pub(crate) fn details(all: Vec<RetentionAdvice>) -> Vec<String> {
 
 /// Returns the bytes after the last whole batch of a crashed broker's partition.
 ///
-/// Retention does not count them, because Kafka trims them at startup, but they are part of the size of the `.log` files.
+/// Retention does not count them, because Kafka trims them at startup, but the `.log` files still hold them.
 pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
     let logs = &world.logs;
     let facts = &log.facts;
+    // `recovered_from` is set only after an unclean shutdown.
     if facts.recovered_from.is_none() || !world.is_broker_down() {
         return 0;
     }
-    let id = logs.dir_at(&facts.log_dir).and_then(|dir| logs.id(dir, &facts.dir_name));
-    let listed = id.and_then(|id| logs.row(id)).and_then(|row| row.bytes);
-    listed.map_or(0, |bytes| bytes.saturating_sub(facts.bytes()))
+    let id = logs.dir_index(&facts.log_dir).and_then(|dir| logs.row_id(dir, &facts.dir_name));
+    let listed_bytes = id.and_then(|id| logs.row(id)).and_then(|row| row.bytes);
+    listed_bytes.map_or(0, |bytes| bytes.saturating_sub(facts.bytes()))
 }

@@ -11,20 +11,20 @@ use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::{offset_index, time_index};
 use crate::terms::{Position, limits};
 
-/// Bytes shown before the position.
-const BEFORE: u64 = 16;
-/// Bytes shown from the position on.
-const AFTER: u64 = 112;
-/// Bytes of a batch that the checksum does not cover.
-const UNCHECKED: usize = 21;
+const BYTES_BEFORE: u64 = 16;
+const BYTES_AFTER: u64 = 112;
+/// The checksum of a batch covers its bytes from this position on.
+const CRC_START: usize = 21;
+/// The `batchLength` of a batch without records: its header, less the base offset and the length itself.
+const MIN_BATCH_LENGTH: i32 = 49;
 
 /// Reads the bytes around `position`; an error is returned in the view.
 pub(crate) fn read_bytes(path: PathBuf, position: Position) -> BytesView {
     let mut view = BytesView { file: path, position, ..BytesView::default() };
-    if let Err(error) = fill(&mut view) {
+    if let Err(error) = read_and_decode(&mut view) {
         view.error = Some(error.message());
     }
-    // The bytes around a position in a segment can be a part of a record. The metadata log has passwords in its records.
+    // The bytes may be part of a record. A setting can forbid showing records, and metadata records hold passwords.
     let dir = view.file.parent().and_then(Path::file_name).unwrap_or_default();
     if crate::settings::record_view_ban().is_some() || DirName::parse(&dir.to_string_lossy()).is_cluster_metadata() {
         view.bytes.clear();
@@ -32,19 +32,18 @@ pub(crate) fn read_bytes(path: PathBuf, position: Position) -> BytesView {
     view
 }
 
-fn fill(view: &mut BytesView) -> Result<(), DiskError> {
+fn read_and_decode(view: &mut BytesView) -> Result<(), DiskError> {
     let file = RealStorage.open(&view.file)?;
     let file = file.as_ref();
-    let failed = DiskError::of(DiskAction::Read, &view.file);
-    view.file_len = file.file_len().map_err(failed)?;
+    view.file_len = file.file_len().map_err(DiskError::of(DiskAction::Read, &view.file))?;
     // The dump starts one line earlier, so that the position is the first byte of its line.
-    view.from = Position(view.position.0.saturating_sub(BEFORE));
-    let end = view.position.0.saturating_add(AFTER).min(view.file_len);
-    let len = usize::try_from(end.saturating_sub(view.from.0)).unwrap_or(0);
+    view.start = Position(view.position.0.saturating_sub(BYTES_BEFORE));
+    let end = view.position.0.saturating_add(BYTES_AFTER).min(view.file_len);
+    let len = usize::try_from(end.saturating_sub(view.start.0)).unwrap_or(0);
     view.bytes = vec![0; len];
-    let read = file.read_at(&mut view.bytes, view.from.0).map_err(DiskError::of(DiskAction::Read, &view.file))?;
+    let read = file.read_at(&mut view.bytes, view.start.0).map_err(DiskError::of(DiskAction::Read, &view.file))?;
     view.bytes.truncate(read);
-    let skip = usize::try_from(view.position.0 - view.from.0).unwrap_or(0);
+    let skip = usize::try_from(view.position.0 - view.start.0).unwrap_or(0);
     let here = view.bytes.get(skip..).unwrap_or_default().to_vec();
     view.fields = match view.file.extension().and_then(|suffix| suffix.to_str()) {
         Some("log") => batch_fields(file, view, &here),
@@ -60,11 +59,11 @@ fn fill(view: &mut BytesView) -> Result<(), DiskError> {
 }
 
 fn field(name: &'static str, value: impl std::fmt::Display) -> DecodedField {
-    DecodedField { name, value: value.to_string(), wrong: None }
+    DecodedField { name, value: value.to_string(), problem: None }
 }
 
-fn wrong(name: &'static str, value: impl std::fmt::Display, wrong: impl Into<String>) -> DecodedField {
-    DecodedField { wrong: Some(wrong.into()), ..field(name, value) }
+fn invalid_field(name: &'static str, value: impl std::fmt::Display, why: impl Into<String>) -> DecodedField {
+    DecodedField { problem: Some(why.into()), ..field(name, value) }
 }
 
 fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<DecodedField> {
@@ -76,14 +75,13 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Decoded
         return vec![field("zeros", format!("{} bytes here, {left} to the end of the file", here.len()))];
     }
     let Some(header) = BatchHeader::decode(here) else {
-        return vec![wrong("bytes left", left, "(too few for a batch header)")];
+        return vec![invalid_field("bytes left", left, "(too few for a batch header)")];
     };
     let size = header.size();
-    let length = if header.batch_length < 49 {
-        wrong("batchLength", header.batch_length, "(too small)")
+    let length = if header.batch_length < MIN_BATCH_LENGTH {
+        invalid_field("batchLength", header.batch_length, "(too small)")
     } else if size > left {
-        let text = format!("(needs {size} bytes, but {left} are left)");
-        wrong("batchLength", header.batch_length, text)
+        invalid_field("batchLength", header.batch_length, format!("(needs {size} bytes, but {left} are left)"))
     } else {
         field("batchLength", header.batch_length)
     };
@@ -115,9 +113,9 @@ fn crc_field(file: &dyn ReadAt, view: &BytesView, header: &BatchHeader, left: u6
     if !matches!(file.read_at(&mut batch, view.position.0), Ok(read) if read == batch.len()) {
         return field("crc", stored);
     }
-    match crc32c(batch.get(UNCHECKED..).unwrap_or_default()) {
+    match crc32c(batch.get(CRC_START..).unwrap_or_default()) {
         computed if computed == header.crc => field("crc", format!("{stored} (valid)")),
-        computed => wrong("crc", stored, format!("≠ {computed:08x} (computed)")),
+        computed => invalid_field("crc", stored, format!("≠ {computed:08x} (computed)")),
     }
 }
 

@@ -1,4 +1,5 @@
-//! Runs the check of `preflight` in a thread, and sends its reports. It takes no lock and stores no plan.
+//! Runs the *check*, the dashboard's automatic `krescue preflight`, in a thread and sends its reports. The check runs
+//! the preflight rules, scans the partitions, and chooses a next step. It takes no lock and stores no plan.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -6,21 +7,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use super::advice::{Offered, error_text};
 use super::host_watch::RuleDigest;
-use super::message::{CheckMessage, Message, MessageSender, Reported};
+use super::message::{CheckMessage, CheckUpdate, Message, MessageSender, OpenableStep, error_text};
 use super::planning::WorkerHandle;
-use crate::check::health::facts::ClusterBasis;
+use crate::check::health::facts::ClusterCounts;
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
-use crate::host::{Host, HostAccess, Network, broker_state_of};
+use crate::host::{Host, HostAccess, NetworkAccess, broker_state_of};
 use crate::log::Finding;
 use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, check};
 use crate::ops::clock::now;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::StartupFacts;
+use crate::present::offline::request::Request;
 use crate::route::run::Consent;
 
 /// How often the thread reports its progress, and looks whether it was cancelled.
@@ -53,9 +54,9 @@ pub(crate) struct CheckWorker {
     /// What the check may read of a stopped broker.
     pub(crate) access: HostAccess,
     /// The damage that a verify has found in each partition, and that a read-only session could not record.
-    pub(crate) unrecorded: HashMap<String, Vec<Finding>>,
+    pub(crate) unrecorded_damage: HashMap<String, Vec<Finding>>,
     /// The topics from which no proposed step may delete records.
-    pub(crate) spared: BTreeSet<String>,
+    pub(crate) spared_topics: BTreeSet<String>,
     /// What the operator has confirmed, while krescue takes a series of steps by itself.
     pub(crate) consent: Option<Consent>,
     pub(crate) messages: MessageSender,
@@ -78,17 +79,18 @@ impl CheckWorker {
 
     fn run(&mut self) -> Result<(), OpError> {
         let opened = Arc::clone(&self.host);
+        // The host caches its startup facts only while someone holds them, so `_facts` saves the check a second read.
         let (host, _facts) = if opened.broker_state.is_running() {
             // The files of a running broker have changed since it was opened.
-            let mut current = opened.at(&self.context, HostAccess::METADATA).refreshed();
-            current.broker_state = broker_state_of(&current.candidate, &current.guarded);
+            let mut current = opened.with_context(&self.context, HostAccess::METADATA).refreshed();
+            current.broker_state = broker_state_of(&current.candidate, &current.guarded_dirs);
             if !current.broker_state.is_running() {
                 self.send(CheckMessage::BrokerStateChanged);
                 return Ok(());
             }
             (current, None)
         } else if opened.has_cluster_answer() {
-            (opened.at(&self.context, self.access).with_answer_of(&opened), None)
+            (opened.with_context(&self.context, self.access).with_cluster_answer_of(&opened), None)
         } else {
             let (host, facts) = self.wait_for_cluster(&opened);
             (host, Some(facts))
@@ -99,19 +101,21 @@ impl CheckWorker {
     }
 
     /// Runs the rules while the other brokers are asked. Returns the host with their answer, or without it if they are
-    /// late, and the facts that were read in the meantime.
+    /// late, and the facts that were read in the meantime. For a stopped broker it also sends a digest of the rules'
+    /// results, with which the dashboard compares later runs, and the number of files that a run lists.
     fn wait_for_cluster(&self, opened: &Host) -> (Host, Arc<StartupFacts>) {
         let deadline = Instant::now() + CLUSTER_TIMEOUT;
-        let answer = self.ask_cluster(opened.at(&self.context, self.access));
-        let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Offline));
-        let facts = unasked.startup();
+        let answer = self.ask_cluster(opened.with_context(&self.context, self.access));
+        let offline_host = opened.with_context(&self.context, HostAccess::DASHBOARD.limited_to(NetworkAccess::Offline));
+        let facts = offline_host.startup_facts();
         if opened.broker_state.is_down() {
             let files =
                 facts.dirs.iter().flat_map(|dir| &dir.partitions).map(|partition| partition.entries.len()).sum();
-            self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
+            self.send(CheckMessage::RulesRan(Box::new(RuleDigest::of(&offline_host)), files));
         }
-        let asked = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
-        let host = asked.unwrap_or_else(|_| unasked.with_access(self.access.limited_to(Network::Offline)));
+        let answered_host = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
+        let host =
+            answered_host.unwrap_or_else(|_| offline_host.with_access(self.access.limited_to(NetworkAccess::Offline)));
         (host, facts)
     }
 
@@ -134,7 +138,7 @@ impl CheckWorker {
     }
 
     /// Waits for a scan. If it `is_shown`, forwards its events and counters.
-    fn wait(&self, handle: PlanHandle, is_shown: bool) -> Result<DraftPlan, OpError> {
+    fn wait_for_scan(&self, handle: PlanHandle, is_shown: bool) -> Result<DraftPlan, OpError> {
         loop {
             if self.is_cancelled.load(Ordering::Relaxed) {
                 handle.cancel();
@@ -143,7 +147,7 @@ impl CheckWorker {
             let has_ended = matches!(first, Err(RecvTimeoutError::Disconnected));
             if is_shown {
                 let events = first.into_iter().chain(handle.events().try_iter());
-                let mut events: Vec<Event> = events.map(Event::Work).collect();
+                let mut events: Vec<Event> = events.map(Event::WorkReported).collect();
                 events.push(Event::Progress { progress: handle.progress(), at: now() });
                 self.send(CheckMessage::Progress(events));
             }
@@ -161,34 +165,33 @@ impl CheckWorker {
 /// The plans that are tried to choose a next step do not show in the rows, which describe the host as it is.
 impl Observer for CheckWorker {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        self.wait(handle, false)
+        self.wait_for_scan(handle, false)
     }
 }
 
 impl CheckObserver for CheckWorker {
-    /// Waits for the scan of the partitions and adds the `unrecorded` damage. It fails if the broker has started
-    /// meanwhile.
+    /// Waits for the scan of the partitions and adds the `unrecorded_damage`. It fails if the broker has started.
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         if !self.host.broker_state.is_down() {
             return self.follow(handle);
         }
-
-        let mut made = self.wait(handle, true)?;
-        if !broker_state_of(&self.host.candidate, &self.host.guarded).is_down() {
+        let mut draft = self.wait_for_scan(handle, true)?;
+        if !broker_state_of(&self.host.candidate, &self.host.guarded_dirs).is_down() {
             self.send(CheckMessage::BrokerStateChanged);
             return Err(EngineError::Cancelled.into());
         }
-        for log in made.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
-            let mut known = self.unrecorded.remove(&log.dir_name).unwrap_or_default();
-            known.retain(|old| log.findings.iter().all(|new| new.damage != old.damage));
-            log.findings.extend(known);
+        for log in draft.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
+            let mut unrecorded = self.unrecorded_damage.remove(&log.dir_name).unwrap_or_default();
+            unrecorded.retain(|old| log.findings.iter().all(|new| new.damage != old.damage));
+            log.findings.extend(unrecorded);
         }
         crate::disk::release_free_memory();
-        Ok(made)
+        Ok(draft)
     }
 
+    /// Asks for the *outline*, which lists all recommended steps and not only the next one.
     fn wants_outline(&self) -> Option<BTreeSet<String>> {
-        Some(self.spared.clone())
+        Some(self.spared_topics.clone())
     }
 
     fn keeps_unknown_files(&self) -> bool {
@@ -204,26 +207,43 @@ impl CheckObserver for CheckWorker {
             return Err(EngineError::Cancelled.into());
         }
         let next = checked.proposal.as_ref();
-        self.send(CheckMessage::Report(Reported {
+        self.send(CheckMessage::Report(CheckUpdate {
             report: Arc::new(checked.report.clone()),
-            advice: BrokerAdvice::of(checked).map(Arc::new),
-            offered: next.and_then(|next| Offered::of(&next.shown, next.step.clone())),
-            plan: checked.plan.clone(),
-            bans: checked.bans.clone(),
-            basis: basis_of(&self.host),
+            advice: advice_of(checked).map(Arc::new),
+            openable_step: next.and_then(|next| OpenableStep::of(&next.next_step, next.command.clone())),
+            scan: checked.scan.clone(),
+            start_bans: checked.start_bans.clone(),
+            cluster_basis: cluster_basis(&self.host),
         }));
         Ok(())
     }
 }
 
+/// Returns the next step that a check recommends, if it has chosen one yet.
+fn advice_of(checked: &CheckedHost) -> Option<BrokerAdvice> {
+    let proposal = checked.proposal.as_ref()?;
+    let step = proposal.next_step.clone();
+    let request = proposal.command.as_ref();
+    let opens_plan = request.is_some() && step.action().is_some();
+    Some(BrokerAdvice {
+        can_open: opens_plan || step.admin_request().is_some() || step.asks_for_version(),
+        step,
+        outline: proposal.outline.clone(),
+        first_step_purpose: proposal.purpose,
+        repairs: checked.repair_options.clone(),
+        is_recovery: request.is_some_and(|step| matches!(step.request, Request::Recover(_))),
+        at: now(),
+    })
+}
+
 /// Summarizes the leaders and ISRs that this check has used, so that a later change can trigger a new check.
-fn basis_of(host: &Host) -> Option<ClusterBasis> {
+fn cluster_basis(host: &Host) -> Option<ClusterCounts> {
     let id = host.node_id()?;
-    let metadata = &host.has_cluster_answer().then(|| host.cluster())??.metadata;
-    let own = metadata.partitions.values().filter(|partition| partition.replicas.contains(&id));
-    Some(ClusterBasis::of(
-        id,
-        metadata.brokers.len(),
-        own.map(|partition| (partition.leader, partition.isr.as_slice())),
-    ))
+    if !host.has_cluster_answer() {
+        return None;
+    }
+    let metadata = &host.cluster()?.metadata;
+    let local = metadata.partitions.values().filter(|partition| partition.replicas.contains(&id));
+    let leaders_and_isrs = local.map(|partition| (partition.leader, partition.isr.as_slice()));
+    Some(ClusterCounts::count(id, metadata.brokers.len(), leaders_and_isrs))
 }

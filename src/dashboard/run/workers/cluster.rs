@@ -1,4 +1,4 @@
-//! Samples the cluster in a thread, while the screen shows it.
+//! Samples the cluster's leaders, ISRs and replica sizes in a thread, while the screen needs them.
 //!
 //! A second thread follows this host's metadata log, so that neither the log nor a connection waits for the other. The
 //! screen shows its leaders and ISRs until a broker answers. A dedicated controller is sampled in that thread too.
@@ -16,17 +16,17 @@ use crate::disk::CachedStorage;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{BrokerCandidate, BrokerIdentity, Host, HostAccess};
 use crate::metadata::MetadataImage;
-use crate::observe::cluster::{CATCH_UP_PAUSE, HiddenTopics, ReplicaRow};
+use crate::observe::cluster::{CATCH_UP_SAMPLE_PAUSE, HiddenTopics, ReplicaRow};
 use crate::ops::clock::now;
 use crate::ops::cluster::LiveClient;
-use crate::ops::cluster::connection::{live_client_with, runtime};
+use crate::ops::cluster::connection::{live_client_with_image, new_runtime};
 use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
 use crate::ops::metadata::follower::MetadataFollower;
 use crate::ops::quorum::{ControllerSampler, MetadataView};
 use crate::ops::{Context, DataOrigin, ErrorCode, OpError};
 
 /// The pause between two samples of a small cluster.
-const PAUSE: Duration = Duration::from_secs(3);
+const SAMPLE_PAUSE: Duration = Duration::from_secs(3);
 /// The pause grows by 100% for every this many replicas, which bounds the CPU time of an idle dashboard.
 const REPLICAS_PER_PAUSE: usize = 6_000;
 const MAX_PAUSE: Duration = Duration::from_secs(30);
@@ -40,9 +40,8 @@ const REQUEST_SLACK: Duration = Duration::from_secs(1);
 struct Demand {
     is_watching: bool,
     /// Whether a view shows the partitions that this host's broker does not have.
-    is_widened: bool,
-    /// The number of requests for an immediate sample.
-    refreshes: u64,
+    includes_other_brokers: bool,
+    refresh_count: u64,
 }
 
 /// The handle of the sampling thread. The thread ends when it is dropped.
@@ -52,7 +51,7 @@ pub(crate) struct ClusterWatch {
 }
 
 impl ClusterWatch {
-    /// Starts the thread. It sends no request before [`ClusterWatch::set`].
+    /// Starts the thread. It sends no request before [`ClusterWatch::set_watching`].
     pub(crate) fn start(
         context: &Arc<Context>,
         candidate: Option<BrokerCandidate>,
@@ -67,12 +66,11 @@ impl ClusterWatch {
             live: None,
             snapshot: host.filter(|host| host.broker_state.is_down()).map_or_default(|host| host.disk().clone()),
         };
-        messages.spawn(move |messages| run(sampler, messages, demands));
+        messages.spawn(move |messages| sample_until_closed(sampler, messages, demands));
         Self { demand }
     }
 
-    /// Starts or pauses the sampling.
-    pub(crate) fn set(&self, is_watching: bool) {
+    pub(crate) fn set_watching(&self, is_watching: bool) {
         self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_watching, is_watching) != is_watching);
     }
 
@@ -81,77 +79,78 @@ impl ClusterWatch {
     }
 
     /// Adds the rest of the cluster to the samples, or leaves it out again.
-    pub(crate) fn widen(&self, is_widened: bool) {
-        self.demand.send_if_modified(|demand| std::mem::replace(&mut demand.is_widened, is_widened) != is_widened);
+    pub(crate) fn include_other_brokers(&self, is_wide: bool) {
+        self.demand
+            .send_if_modified(|demand| std::mem::replace(&mut demand.includes_other_brokers, is_wide) != is_wide);
     }
 
     /// Requests a sample now, with new metadata and a new truncation forecast.
-    pub(crate) fn at_once(&self) {
-        self.demand.send_modify(|demand| demand.refreshes += 1);
+    pub(crate) fn sample_now(&self) {
+        self.demand.send_modify(|demand| demand.refresh_count += 1);
     }
 }
 
 /// The thread notices the closed channel only while it waits for a demand.
 impl Drop for ClusterWatch {
     fn drop(&mut self) {
-        self.set(false);
+        self.set_watching(false);
     }
 }
 
-/// Samples the cluster until the dashboard ends. The metadata log on disk (`stored`) stands in for a stopped broker or
+/// Samples the cluster until the dashboard ends. The metadata log on disk stands in for a stopped broker or
 /// a failed request, until the brokers first answer.
-fn run(mut sampler: Sampler, messages: &MessageSender, mut demands: watch::Receiver<Demand>) {
+fn sample_until_closed(mut sampler: Sampler, messages: &MessageSender, mut demands: watch::Receiver<Demand>) {
     let lost = |cause: String| Event::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
     let is_stopped = sampler.candidate.as_ref().is_some_and(|candidate| candidate.pid.is_none());
     let is_controller = sampler.candidate.as_ref().is_some_and(|candidate| is_dedicated_controller(&candidate.broker));
-    let mut stored = sampler.candidate.clone().map(|candidate| {
-        StoredWatch::new(Arc::clone(&sampler.context), candidate, sampler.image.clone(), messages.clone())
+    let mut metadata_log = sampler.candidate.clone().map(|candidate| {
+        MetadataLogWatch::new(Arc::clone(&sampler.context), candidate, sampler.image.clone(), messages.clone())
     });
-    let mut is_stored_wanted = is_stopped || is_controller;
-    let runtime = match runtime() {
+    let mut needs_metadata_log = is_stopped || is_controller;
+    let runtime = match new_runtime() {
         Ok(runtime) => runtime,
         Err(error) => return messages.emit(lost(error.to_string())),
     };
     runtime.block_on(async {
         // An earlier thread may have reported hidden topics, so the first answer is always sent.
-        let mut reported = None;
-        let mut refreshes = 0;
+        let mut sent_hidden = None;
+        let mut refresh_count = 0;
         // A closed channel means that the dashboard has ended.
         while let Ok(demand) = demands.wait_for(|demand| demand.is_watching).await.map(|demand| *demand) {
-            if is_stored_wanted && let Some(stored) = &mut stored {
-                stored.request(demand.is_widened);
+            if needs_metadata_log && let Some(metadata_log) = &mut metadata_log {
+                metadata_log.request(demand.includes_other_brokers);
             }
-            let is_refresh = std::mem::replace(&mut refreshes, demand.refreshes) != demand.refreshes;
+            let is_refresh = std::mem::replace(&mut refresh_count, demand.refresh_count) != demand.refresh_count;
             let answer = sampler.sample(demand, is_refresh).await;
             // Another thread has taken over with another login, or the dashboard has closed.
             if demands.has_changed().is_err() || messages.is_closed() {
                 return;
             }
-            let (pause, event) = match answer {
+            let pause = match answer {
                 Ok((facts, hidden)) => {
                     // The screen keeps the last answer of the brokers from now on.
-                    stored.take_if(|_| !is_controller);
+                    metadata_log.take_if(|_| !is_controller);
                     // This goes first, so that no frame shows the visible replicas as all in sync.
-                    if reported.as_ref() != Some(&hidden) {
-                        reported = Some(hidden.clone());
+                    if sent_hidden.as_ref() != Some(&hidden) {
+                        sent_hidden = Some(hidden.clone());
                         messages.emit(Event::HiddenTopics(hidden));
                     }
-                    (pause_after(&facts.rows), Some(Event::Cluster(Box::new(facts))))
+                    let pause = pause_after(&facts.rows);
+                    messages.emit(Event::ClusterSampled(Box::new(facts)));
+                    pause
                 }
                 // A controller has no listener for clients, and its verdict needs no broker.
-                Err(error) if is_controller && error.code == ErrorCode::BrokerNotFound => (PAUSE, None),
+                Err(error) if is_controller && error.code == ErrorCode::BrokerNotFound => SAMPLE_PAUSE,
                 Err(error) => {
-                    if !is_stored_wanted && let Some(stored) = &mut stored {
-                        stored.request(demand.is_widened);
+                    if !needs_metadata_log && let Some(metadata_log) = &mut metadata_log {
+                        metadata_log.request(demand.includes_other_brokers);
                     }
-                    is_stored_wanted = true;
-                    (PAUSE, Some(lost(error.in_one_line())))
+                    needs_metadata_log = true;
+                    messages.emit(lost(error.in_one_line()));
+                    SAMPLE_PAUSE
                 }
             };
-            if let Some(event) = event {
-                messages.emit(event);
-            }
             let _ = tokio::time::timeout(pause, demands.changed()).await;
         }
     });
@@ -161,9 +160,9 @@ fn run(mut sampler: Sampler, messages: &MessageSender, mut demands: watch::Recei
 struct Sampler {
     context: Arc<Context>,
     candidate: Option<BrokerCandidate>,
-    /// The metadata on disk, if the inspection has read it.
+    /// The metadata on disk, if it was read when the broker was opened.
     image: Option<Arc<MetadataImage>>,
-    /// What the inspection has read from the log dirs of a stopped broker.
+    /// What was read from the log dirs of a stopped broker when it was opened.
     snapshot: CachedStorage,
     live: Option<(LiveClient, ClusterSampler)>,
 }
@@ -173,64 +172,70 @@ impl Sampler {
         let (live, cluster) = if let Some(live) = &mut self.live {
             live
         } else {
-            let none = || OpError::usage("no broker was found on this host");
-            let live = live_client_with(&self.context, self.candidate.clone().ok_or_else(none), self.image.clone())?;
-            let mut cluster = ClusterSampler::of_broker(live.node_id);
-            cluster.snapshot = std::mem::take(&mut self.snapshot);
+            let no_broker = || OpError::usage("no broker was found on this host");
+            let live = live_client_with_image(
+                &self.context,
+                self.candidate.clone().ok_or_else(no_broker),
+                self.image.clone(),
+            )?;
+            let mut cluster = ClusterSampler::monitor_of_broker(live.node_id);
+            cluster.cached_disk = std::mem::take(&mut self.snapshot);
             self.live.insert((live, cluster))
         };
-        cluster.widen(demand.is_widened);
+        cluster.set_widened(demand.includes_other_brokers);
         if is_refresh {
-            cluster.expire();
+            cluster.force_full_refresh();
         }
-        let report = cluster.sample(&live.client, live.host.as_ref()).await?;
+        let report = cluster.sample(&live.client, live.local_broker.as_ref()).await?;
         let features = finalized_features(&live.client, &report.sample).await;
-        let found_by = match self.context.whose {
+        let found_by = match self.context.data_origin {
             DataOrigin::Demo => ClusterFacts::FROM_DEMO.to_owned(),
-            DataOrigin::Broker => live.found_by.clone(),
+            DataOrigin::Broker => live.bootstrap_source.clone(),
         };
         let (facts, hidden) = report.into_facts(found_by, features);
-        Ok((ClusterFacts { is_from_demo: self.context.whose == DataOrigin::Demo, ..facts }, hidden))
+        Ok((ClusterFacts { is_from_demo: self.context.data_origin == DataOrigin::Demo, ..facts }, hidden))
     }
 }
 
 /// The handle of the thread that follows the metadata log. The first request starts the thread, and it ends when the
 /// handle is dropped.
-struct StoredWatch {
+struct MetadataLogWatch {
+    /// Each request says whether it covers the partitions of all brokers.
     requests: Sender<bool>,
-    unstarted: Option<StoredReader>,
+    unstarted: Option<MetadataLogReader>,
 }
 
-impl StoredWatch {
-    /// `known` is the metadata that the inspection has read.
+impl MetadataLogWatch {
+    /// `image` is the metadata that was read when the broker was opened.
     fn new(
         context: Arc<Context>,
         candidate: BrokerCandidate,
-        known: Option<Arc<MetadataImage>>,
+        image: Option<Arc<MetadataImage>>,
         messages: MessageSender,
     ) -> Self {
-        let (requests, receiver) = channel();
-        Self { requests, unstarted: Some(StoredReader { context, candidate, known, messages, requests: receiver }) }
+        let (sender, requests) = channel();
+        let reader = MetadataLogReader { context, candidate, inspected_image: image, messages, requests };
+        Self { requests: sender, unstarted: Some(reader) }
     }
 
-    /// Asks for what has changed. A widened view also needs the partitions of the other brokers.
-    fn request(&mut self, is_widened: bool) {
-        let _ = self.requests.send(is_widened);
+    /// Asks for what has changed. If the request `is_wide`, that includes the partitions of the other brokers.
+    fn request(&mut self, is_wide: bool) {
+        let _ = self.requests.send(is_wide);
         if let Some(reader) = self.unstarted.take() {
             std::thread::spawn(move || reader.run());
         }
     }
 }
 
-struct StoredReader {
+struct MetadataLogReader {
     context: Arc<Context>,
     candidate: BrokerCandidate,
-    known: Option<Arc<MetadataImage>>,
+    inspected_image: Option<Arc<MetadataImage>>,
     messages: MessageSender,
     requests: Receiver<bool>,
 }
 
-impl StoredReader {
+impl MetadataLogReader {
     /// Reads the new records of the metadata log at each request, and sends its replicas if they have changed.
     fn run(mut self) {
         let is_controller = is_dedicated_controller(&self.candidate.broker);
@@ -238,17 +243,17 @@ impl StoredReader {
         let node_id = if is_controller { None } else { node_id };
         let mut sampler = if is_controller { self.controller_sampler() } else { None };
         let mut follower = None;
-        // What the inspection has read of a stopped broker holds until the log changes.
-        if self.known.is_some() && self.candidate.pid.is_none() && !is_controller {
+        // The image from when a stopped broker was opened stays valid until the log changes.
+        if self.inspected_image.is_some() && self.candidate.pid.is_none() && !is_controller {
             follower = self.candidate.metadata_log().map(MetadataFollower::from_now);
         }
-        let mut is_whole = is_controller;
+        let mut includes_all_brokers = is_controller;
         let mut is_outdated = true;
         let mut due = Instant::now();
         while let Ok(first) = self.requests.recv() {
-            let is_widened = self.requests.try_iter().fold(first, |any, next| any || next);
-            if is_widened && !is_whole {
-                is_whole = true;
+            let is_wide = self.requests.try_iter().fold(first, |any, next| any || next);
+            if is_wide && !includes_all_brokers {
+                includes_all_brokers = true;
                 is_outdated = true;
                 due = Instant::now();
             }
@@ -257,14 +262,14 @@ impl StoredReader {
             }
             if follower.as_mut().is_some_and(MetadataFollower::advance) {
                 is_outdated = true;
-                self.known = None;
+                self.inspected_image = None;
             }
-            let image = follower.as_ref().and_then(MetadataFollower::image).or(self.known.as_deref());
+            let image = follower.as_ref().and_then(MetadataFollower::image).or(self.inspected_image.as_deref());
             if is_outdated
                 && due <= Instant::now()
                 && let Some(image) = image
             {
-                let facts = ClusterFacts::of_image(image, if is_whole { None } else { node_id }, node_id);
+                let facts = ClusterFacts::of_image(image, if includes_all_brokers { None } else { node_id }, node_id);
                 is_outdated = false;
                 due = Instant::now() + pause_after(&facts.rows).saturating_sub(REQUEST_SLACK);
                 self.messages.emit(Event::StoredReplicas(Arc::new(facts)));
@@ -278,12 +283,13 @@ impl StoredReader {
 
     fn controller_sampler(&self) -> Option<ControllerSampler> {
         let host = Host::open_in_any_state(&self.context, self.candidate.clone(), HostAccess::POLL).ok()?;
-        Some(ControllerSampler::of(&host))
+        Some(ControllerSampler::new(&host))
     }
 }
 
+/// Returns the pause until the next sample. It is shorter while replicas catch up, and longer for a large cluster.
 fn pause_after(rows: &[ReplicaRow]) -> Duration {
-    let base = if rows.iter().any(ReplicaRow::catches_up) { CATCH_UP_PAUSE } else { PAUSE };
+    let base = if rows.iter().any(ReplicaRow::is_catching_up) { CATCH_UP_SAMPLE_PAUSE } else { SAMPLE_PAUSE };
     let factor = u32::try_from(1 + rows.len() / REPLICAS_PER_PAUSE).unwrap_or(u32::MAX);
     base.saturating_mul(factor).min(MAX_PAUSE)
 }

@@ -6,16 +6,15 @@ use std::time::Duration;
 
 use super::message::MessageSender;
 use crate::dashboard::event::Event;
-use crate::dashboard::panes::kafka_log::state::{LogRead, ShownLog};
+use crate::dashboard::panes::kafka_log::state::{LoadedServerLog, ServerLogRead};
 use crate::host::Host;
-use crate::host::last_run::journal_of;
-use crate::observe::container_engine::log_name;
+use crate::host::last_run::journal_label;
+use crate::observe::container_engine::log_display_name;
 use crate::observe::server_log::entries::{LogFollower, LogLocation};
 use crate::ops::startup::setup::{MissingLog, find_log};
 use crate::present::text::sentence;
 use crate::terms::rights;
 
-/// The time between two reads of the log.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time between two searches for a missing log. A broker can have 100,000 files open.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(3);
@@ -41,18 +40,19 @@ impl KafkaLogWatch {
 }
 
 struct OpenLog {
-    place: LogLocation,
+    location: LogLocation,
     follower: LogFollower,
 }
 
-fn watch(hosts: &Receiver<Arc<Host>>, send: impl Fn(LogRead)) {
+/// Sends the log whenever it has changed. A newer `Host` on the channel makes it search for the log again.
+fn watch(hosts: &Receiver<Arc<Host>>, send: impl Fn(ServerLogRead)) {
     let Ok(mut host) = hosts.recv() else {
         return;
     };
     let mut open = None;
     let mut must_search = true;
     loop {
-        match read(&host, &mut open, must_search) {
+        match read_if_changed(&host, &mut open, must_search) {
             Ok(Some(log)) => send(Ok(Arc::new(log))),
             Ok(None) => {}
             Err(why) => {
@@ -72,33 +72,38 @@ fn watch(hosts: &Receiver<Arc<Host>>, send: impl Fn(LogRead)) {
 }
 
 /// Returns the log if it has changed, or why it cannot be shown.
-fn read(host: &Host, open: &mut Option<OpenLog>, must_search: bool) -> Result<Option<ShownLog>, String> {
+fn read_if_changed(
+    host: &Host,
+    open: &mut Option<OpenLog>,
+    must_search: bool,
+) -> Result<Option<LoadedServerLog>, String> {
     open.take_if(|log| log.follower.is_gone());
-    let place = match open {
-        Some(log) if !must_search => log.place.clone(),
+    let location = match open {
+        Some(log) if !must_search => log.location.clone(),
         // A process that has just started or ended has no log open, and the known one is still its log.
-        Some(log) => find_log(host).unwrap_or_else(|_| log.place.clone()),
+        Some(log) => find_log(host).unwrap_or_else(|_| log.location.clone()),
         None => find_log(host).map_err(|missing| missing_text(&missing))?,
     };
-    let name = || match &place {
-        LogLocation::File(path) => log_name(path),
-        LogLocation::Journal(unit) => journal_of(unit),
+    let name = || match &location {
+        LogLocation::File(path) => log_display_name(path),
+        LogLocation::Journal(unit) => journal_label(unit),
     };
     let unreadable = |error: std::io::Error| {
         let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
         let advice = if is_denied { rights::access_advice() } else { "" };
         format!("krescue cannot read {}: {error}. {advice}", name())
     };
-    let known = open.take().filter(|log| log.place == place);
-    let is_new = known.is_none();
-    let mut follower = match known {
+    let same_log = open.take().filter(|log| log.location == location);
+    let is_new = same_log.is_none();
+    let mut follower = match same_log {
         Some(log) => log.follower,
-        None => LogFollower::open(&place).map_err(unreadable)?,
+        None => LogFollower::open(&location).map_err(unreadable)?,
     };
     let has_grown = follower.poll().map_err(unreadable)?;
-    let is_journal = matches!(place, LogLocation::Journal(_));
-    let shown = (is_new || has_grown).then(|| ShownLog { source: name(), is_journal, entries: follower.entries() });
-    *open = Some(OpenLog { place, follower });
+    let is_journal = matches!(location, LogLocation::Journal(_));
+    let shown =
+        (is_new || has_grown).then(|| LoadedServerLog { source: name(), is_journal, entries: follower.entries() });
+    *open = Some(OpenLog { location, follower });
     Ok(shown)
 }
 

@@ -13,7 +13,7 @@ use crate::engine::read_audit;
 use crate::ops::log_levels::pane_levels;
 use crate::present::audit::audit_sentence;
 
-macro_rules! to {
+macro_rules! log_to {
     ($target:literal, $level:expr, $text:expr) => {
         match $level {
             NoticeLevel::Note => tracing::info!(target: $target, "{}", $text),
@@ -24,7 +24,7 @@ macro_rules! to {
 }
 
 /// Sends all events of this process to the Log pane, unless another subscriber is installed.
-pub(crate) fn capture() {
+pub(crate) fn capture_tracing() {
     let pane = tui_logger::TuiTracingSubscriberLayer.with_filter(pane_levels());
     let registry = tracing_subscriber::registry().with(pane);
     if registry.try_init().is_ok() {
@@ -45,10 +45,10 @@ pub(crate) fn flush() {
 pub(crate) fn log(target: LogLineSource, level: NoticeLevel, text: &str) {
     // The macros want the target at compile time.
     match target {
-        LogLineSource::Krescue => to!("krescue", level, text),
-        LogLineSource::Finding => to!("finding", level, text),
-        LogLineSource::Job => to!("job", level, text),
-        LogLineSource::Audit => to!("audit", level, text),
+        LogLineSource::Krescue => log_to!("krescue", level, text),
+        LogLineSource::Finding => log_to!("finding", level, text),
+        LogLineSource::Job => log_to!("job", level, text),
+        LogLineSource::Audit => log_to!("audit", level, text),
     }
 }
 

@@ -1,7 +1,6 @@
 //! The slow effects. Each runs in a thread, and sends its results to the event loop.
 
 pub(crate) mod admin;
-pub(crate) mod advice;
 pub(crate) mod bytes;
 pub(crate) mod check;
 pub(crate) mod cluster;

@@ -6,7 +6,7 @@ use super::admin::active_changes;
 use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::engine::{PlanBackup, PlanStore, list_backups, undo_order};
+use crate::engine::{PlanStore, QuarantineEntry, find_first_undos, list_backups};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::present::facts::BackupFacts;
@@ -26,22 +26,22 @@ pub(crate) fn send_backups(context: &Arc<Context>, messages: &MessageSender) {
 
 fn send_list(context: &Context, messages: &MessageSender) -> Result<(), String> {
     let state_dir = &context.state_dir().map_err(|error| error.to_string())?.value;
-    let kept = list_backups(state_dir, now()).map_err(|error| error.sentence())?;
+    let backups = list_backups(state_dir, now()).map_err(|error| error.sentence())?;
     let store = PlanStore::new(state_dir);
-    let stored = kept.iter().filter_map(|kept| store.find(&kept.plan).ok());
+    let stored = backups.iter().filter_map(|backup| store.find(&backup.id).ok());
     messages.emit(Event::AppliedTitles(stored.map(|stored| (stored.hash, title(&stored.plan))).collect()));
-    messages.emit(Event::UndoOrder(undo_order(state_dir, &kept).into_iter().collect()));
-    messages.emit(Event::Kept(kept.into_iter().rev().map(facts).collect()));
+    messages.emit(Event::UndoOrder(find_first_undos(state_dir, &backups).into_iter().collect()));
+    messages.emit(Event::AppliedPlansListed(backups.into_iter().rev().map(backup_facts).collect()));
     Ok(())
 }
 
-fn facts(kept: PlanBackup) -> BackupFacts {
+fn backup_facts(backup: QuarantineEntry) -> BackupFacts {
     BackupFacts {
-        bytes: kept.data_bytes(),
-        plan: kept.plan,
-        at: kept.at,
-        who: kept.who.to_string(),
-        partitions: kept.partitions,
-        why_not: kept.why_not,
+        bytes: backup.data_bytes(),
+        plan: backup.id,
+        at: backup.created_at,
+        who: backup.who.to_string(),
+        partitions: backup.partitions,
+        undo_refusal: backup.undo_blocker,
     }
 }

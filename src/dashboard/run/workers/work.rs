@@ -1,4 +1,5 @@
-//! The running verify or scan, and the running job. The event loop polls both at each tick.
+//! The handles of a scan that the operator has asked for, and of a *job*, the separate process that applies a plan. The
+//! event loop polls both at each tick, and they return their news as events.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -30,14 +31,12 @@ pub(crate) enum ScanPurpose {
     Recovery(Box<Request>),
 }
 
-/// A scan that the operator has asked for.
 pub(crate) struct RunningScan {
     handle: PlanHandle,
     purpose: ScanPurpose,
 }
 
 impl RunningScan {
-    /// Starts to read batches.
     pub(crate) fn start(context: &Context, host: &Host, purpose: ScanPurpose) -> Result<Self, String> {
         let mut spec = scan_spec(&with_current_time(context), host);
         if let ScanPurpose::Verify(scope) = &purpose {
@@ -62,10 +61,8 @@ impl RunningScan {
         }
     }
 
-    /// Returns the new events and the progress.
     pub(crate) fn poll(&self) -> Vec<Event> {
-        let reported = self.handle.events().try_iter().map(Event::Work);
-        let mut events: Vec<Event> = reported.collect();
+        let mut events: Vec<Event> = self.handle.events().try_iter().map(Event::WorkReported).collect();
         events.push(Event::Progress { progress: self.handle.progress(), at: now() });
         events
     }
@@ -83,12 +80,12 @@ impl RunningScan {
         messages.spawn_event(move || {
             let Self { handle, purpose } = self;
             match (handle.join(), purpose) {
-                (Ok(made), ScanPurpose::Verify(_)) => Event::Verified(verified(&made.plan)),
-                (Ok(made), ScanPurpose::Recovery(request)) => Event::Planned {
-                    hash: made.hash(),
-                    plan: Arc::new(made.plan),
+                (Ok(draft), ScanPurpose::Verify(_)) => Event::Verified(verify_totals(&draft.plan)),
+                (Ok(draft), ScanPurpose::Recovery(request)) => Event::Planned {
+                    hash: draft.hash(),
+                    plan: Arc::new(draft.plan),
                     request: *request,
-                    unstored: Some("the broker was not known to be stopped".to_owned()),
+                    why_not_stored: Some("the broker was not known to be stopped".to_owned()),
                     at: now(),
                 },
                 (Err(EngineError::Cancelled), _) => Event::PlanCancelled,
@@ -102,28 +99,28 @@ impl RunningScan {
 fn scan_spec(context: &Context, host: &Host) -> PlanSpec {
     // An unusable quarantine prevents a recovery, but not a scan.
     let spec = offline::plan_spec(context, host, PlanOptions::default());
-    let mut spec = spec.unwrap_or_else(|_| host.spec(context));
+    let mut spec = spec.unwrap_or_else(|_| host.plan_spec(context));
     spec.reading = Reading::AsBoot;
     // A read-only session does not even write temporary files.
     spec.state_dir = offline::writable_state_dir(context);
     spec
 }
 
-fn verified(plan: &RecoveryPlan) -> Verified {
-    let mut sum = Verified::default();
+fn verify_totals(plan: &RecoveryPlan) -> Verified {
+    let mut totals = Verified::default();
     for log in plan.partitions() {
         // While the broker is running, a partition is read although its plan is skipped.
         let is_read = log.segments.iter().any(|segment| segment.scanned);
         if matches!(log.verdict, Verdict::Skipped { .. }) && !is_read {
             continue;
         }
-        sum.logs += 1;
+        totals.logs += 1;
         let read = log.segments.iter().filter(|segment| segment.valid_bytes.is_some());
-        sum.bytes += read.map(|segment| segment.bytes).sum::<u64>();
-        let is_bad = |finding: &Finding| finding.severity > Severity::Routine;
-        sum.bad += u64::from(log.findings.iter().any(is_bad));
+        totals.bytes += read.map(|segment| segment.bytes).sum::<u64>();
+        let is_problem = |finding: &Finding| finding.severity > Severity::Routine;
+        totals.bad += u64::from(log.findings.iter().any(is_problem));
     }
-    sum
+    totals
 }
 
 /// The thread that checks the preconditions of the plan `hash` against the disk, and then starts its job.
@@ -132,19 +129,17 @@ pub(crate) struct RunningGate {
     pub(crate) thread: std::thread::JoinHandle<Result<JobHandle, crate::ops::OpError>>,
 }
 
-/// A job whose events the dashboard follows.
 pub(crate) struct WatchedJob {
     handle: JobHandle,
-    ended: bool,
+    has_ended: bool,
 }
 
 impl WatchedJob {
-    /// Watches a job from its first event on.
     pub(crate) fn new(handle: JobHandle) -> Self {
-        Self { handle, ended: false }
+        Self { handle, has_ended: false }
     }
 
-    /// Opens a running job and the plan that it applies.
+    /// Opens a job that another session has started. The events give the screen the plan that the job applies.
     pub(crate) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [Event; 2]), EngineError> {
         let jobs = crate::engine::list_jobs(state_dir)?;
         let handle = JobHandle::open(state_dir, id)?;
@@ -155,8 +150,12 @@ impl WatchedJob {
         let stored = store.find(&hash)?;
         let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
         let facts = Event::PlanFacts(Arc::new(facts));
-        let event =
-            Event::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
+        let event = Event::JobFound {
+            kind: job_work_kind(id, &stored.hash),
+            plan: Arc::new(stored.plan),
+            hash: stored.hash,
+            at,
+        };
         Ok((Self::new(handle), [facts, event]))
     }
 
@@ -170,17 +169,16 @@ impl WatchedJob {
     }
 
     /// Checks whether the job was running at the last poll.
-    pub(crate) fn runs(&self) -> bool {
-        !self.ended
+    pub(crate) fn is_running(&self) -> bool {
+        !self.has_ended
     }
 
-    /// Returns the new events and the progress.
     pub(crate) fn poll(&mut self) -> Vec<Event> {
-        if self.ended {
+        if self.has_ended {
             return Vec::new();
         }
         let events = self.new_events();
-        let freed = self.ended.then(|| self.handle.freed()).flatten();
+        let freed = if self.has_ended { self.handle.freed_bytes() } else { None };
         freed.map(Event::SpaceFreed).into_iter().chain(events).collect()
     }
 
@@ -198,24 +196,24 @@ impl WatchedJob {
             events.push(Event::Progress { progress, at: now() });
         }
         for event in tail.events {
-            self.ended |= matches!(event, JobEvent::Ended { .. });
-            events.push(Event::Work(event));
+            self.has_ended |= matches!(event, JobEvent::Ended { .. });
+            events.push(Event::WorkReported(event));
         }
         let outcome = match tail.state {
             JobState::Running => None,
             JobState::Ended(outcome) => Some(outcome),
             JobState::Killed => Some(JobOutcome::Failed { cause: offline::killed_cause(&self.handle.stderr_path()) }),
         };
-        if !self.ended
+        if !self.has_ended
             && let Some(outcome) = outcome
         {
-            self.ended = true;
-            events.push(Event::Work(JobEvent::Ended { outcome }));
+            self.has_ended = true;
+            events.push(Event::WorkReported(JobEvent::Ended { outcome }));
         }
         events
     }
 }
 
-pub(crate) fn kind(id: &JobId, plan: &str) -> WorkKind {
-    WorkKind::Apply { job: id.to_string(), plan: plan.to_owned() }
+pub(crate) fn job_work_kind(id: &JobId, plan: &str) -> WorkKind {
+    WorkKind::Apply { job: id.to_string(), plan_hash: plan.to_owned() }
 }

@@ -10,15 +10,15 @@ use std::sync::Arc;
 use super::results::is_problem;
 use super::row::{LogId, PartitionRow};
 use super::status::{RowLoss, RowStatus};
-use super::{Check, Derived, HeldVerdict, Logs, Rules, VerdictSource};
+use super::{CheckState, HeldVerdict, Logs, RuleResults, VerdictParts, VerdictSource};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
 use crate::check::judge::{DiskDamage, PartitionFindings, partition_problems};
-use crate::check::report::{HostReport, Stage};
-use crate::check::verdict::{Label, StartVerdict};
+use crate::check::report::{HostReport, ReportStage};
+use crate::check::verdict::{StartVerdict, VerdictLabel};
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
-use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, stopped};
+use crate::dashboard::verdict::{CheckStage, HostVerdict, StartExplanation, stopped};
 use crate::plan::loss::{Count, LossCause};
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::{RecoveryPlan, Verdict};
@@ -26,39 +26,45 @@ use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
 impl HeldVerdict {
-    /// Checks whether this earlier verdict stays on screen although a new, incomplete `report` has arrived. It stays
-    /// while both agree on DO NOT START, and while only the pending scan could lift an earlier DO NOT START.
+    /// Checks whether this earlier verdict stays on screen although a new, incomplete `report` has arrived. DO NOT
+    /// START stays if the report agrees, or if only the pending scan could lift it. Any other verdict stays unless the
+    /// report says DO NOT START.
     fn outlasts(&self, report: &HostReport) -> bool {
-        let forbids = report.verdict() == Some(StartVerdict::DoNotStart);
-        let is_kept = if self.verdict.is(Label::DO_NOT_START) {
-            forbids || self.needs_scan && report.stage == Stage::Rules
+        let forbids_start = report.verdict() == Some(StartVerdict::DoNotStart);
+        let awaits_scan = self.needs_scan && report.stage == ReportStage::RulesOnly;
+        let is_kept = if self.verdict.has_label(VerdictLabel::DO_NOT_START) {
+            forbids_start || awaits_scan
         } else {
-            !forbids
+            !forbids_start
         };
-        report.stage != Stage::Complete && is_kept
+        report.stage != ReportStage::Complete && is_kept
     }
 }
 
-impl Check {
+impl CheckState {
+    /// Drops the cached parts of the verdict. Every change of the facts behind them must call this.
     pub(super) fn invalidate(&mut self) {
         self.cache.0.take();
     }
 
+    /// Notes a new listing of the log dirs, whose findings stand in for the rules until those have run again.
     pub(super) fn on_listed(&mut self) {
-        if self.rules == Rules::Outdated {
-            self.rules = Rules::FromListing;
+        if self.rules == RuleResults::Outdated {
+            self.rules = RuleResults::FromListing;
         }
         self.invalidate();
     }
 
     /// Notes that a row has new results. The cached verdict is dropped only if the row `has_problems`.
     pub(super) fn on_row_scanned(&mut self, id: LogId, has_problems: bool) {
-        self.outdated.remove(&id);
+        self.outdated_rows.remove(&id);
         if has_problems {
             self.invalidate();
         }
     }
 
+    /// Notes a scan of all partitions. On a stopped broker it completes the check, unless the check's own scan still
+    /// runs.
     pub(super) fn on_full_scan(&mut self, is_down: bool) {
         if is_down && self.stage != CheckStage::Scanning {
             self.stage = CheckStage::Done;
@@ -68,13 +74,15 @@ impl Check {
 
     /// Discards the results of the rules and of the `changed` rows. A new check follows.
     pub(super) fn on_disk_changed(&mut self, changed: Vec<LogId>) {
-        self.outdated.extend(changed);
-        (self.rules, self.held) = (Rules::Outdated, None);
-        self.prepare();
+        self.outdated_rows.extend(changed);
+        self.rules = RuleResults::Outdated;
+        self.held_verdict = None;
+        self.begin_again();
         self.invalidate();
     }
 
-    fn prepare(&mut self) {
+    /// Forgets the report and the advice for a new check. A check that is still scanning keeps them.
+    fn begin_again(&mut self) {
         if self.stage != CheckStage::Scanning {
             if let VerdictSource::Report(report) = &mut self.source {
                 *report = None;
@@ -86,7 +94,6 @@ impl Check {
 }
 
 impl Logs {
-    /// Checks whether the running scan is that of the automatic check.
     pub(crate) fn is_check_scanning(&self) -> bool {
         self.check.stage == CheckStage::Scanning
     }
@@ -108,25 +115,26 @@ impl Logs {
     /// Returns what the preflight rules found, if they have run since the last change.
     pub(crate) fn rule_problems(&self) -> Option<&[Problem]> {
         match &self.check.rules {
-            Rules::Known(problems) => Some(problems),
-            Rules::FromListing | Rules::Outdated => None,
+            RuleResults::Known(problems) => Some(problems),
+            RuleResults::FromListing | RuleResults::Outdated => None,
         }
     }
 
-    /// Checks whether the check has yet to choose its next step.
     pub(crate) fn awaits_step(&self) -> bool {
         self.has_check() && self.advice().is_none()
     }
 
     /// Returns the report and the text that explains its verdict; `None` until there is a verdict.
-    pub(crate) fn judged(&self) -> Option<(&HostReport, &StartText)> {
-        let derived = self.derived();
-        self.report().or(derived.of_rows.as_ref()).zip(derived.text.as_ref())
+    pub(crate) fn report_and_text(&self) -> Option<(&HostReport, &StartExplanation)> {
+        let parts = self.verdict_parts();
+        let report = self.report().or(parts.recording_report.as_ref())?;
+        Some((report, parts.text.as_ref()?))
     }
 
     /// Returns the verdict on starting the broker, as `preflight` gives it.
     pub(crate) fn start_verdict(&self) -> Option<StartVerdict> {
-        self.judged()?.0.verdict()
+        let (report, _) = self.report_and_text()?;
+        report.verdict()
     }
 
     /// Returns the next step that the check recommends, with what the `R` key needs to open it.
@@ -147,53 +155,55 @@ impl Logs {
         self.advice().is_some_and(|advice| advice.step.kind.awaits_space())
     }
 
-    /// Makes the verdict wait for the reports of the check.
+    /// Makes the verdict rest on the reports of the check, and not on the rows as in a recording.
     pub(crate) fn expect_reports(&mut self) {
         self.check.source = VerdictSource::Report(None);
     }
 
-    /// Checks whether a check sends its reports.
+    /// Checks whether this session runs the check. A replayed recording does not.
     pub(crate) fn has_check(&self) -> bool {
         matches!(self.check.source, VerdictSource::Report(_))
     }
 
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<BrokerAdvice>>) {
         let check = &mut self.check;
-        check.held.take_if(|held| advice.is_some() || !held.outlasts(&report));
+        check.held_verdict.take_if(|held| advice.is_some() || !held.outlasts(&report));
         check.last_stop.clone_from(&report.last_stop);
         check.recovered_dirs.clone_from(&report.recovered_dirs);
-        (check.source, check.advice) = (VerdictSource::Report(Some(report)), advice);
+        check.source = VerdictSource::Report(Some(report));
+        check.advice = advice;
         check.invalidate();
     }
 
     /// Keeps the `verdict` of a complete report on screen while the check is repeated.
     pub(crate) fn hold_verdict(&mut self, verdict: HostVerdict) {
-        if let Some(report) = self.report().filter(|report| report.stage == Stage::Complete) {
-            let needs_scan = report.assessment.problem.as_ref().is_some_and(|problem| problem.kind == ProblemKind::Log);
-            self.check.held = Some(HeldVerdict { verdict, needs_scan });
+        if let Some(report) = self.report().filter(|report| report.stage == ReportStage::Complete) {
+            let needs_scan =
+                report.assessment.main_problem.as_ref().is_some_and(|problem| problem.kind == ProblemKind::Log);
+            self.check.held_verdict = Some(HeldVerdict { verdict, needs_scan });
         }
     }
 
-    /// Returns the earlier verdict, until the running check has a step or another verdict.
+    /// Returns the earlier verdict while the repeated check has yet to give its own verdict and next step.
     pub(crate) fn held_verdict(&self) -> Option<&HostVerdict> {
-        let held = self.check.held.as_ref()?;
+        let held = self.check.held_verdict.as_ref()?;
         self.awaits_verdict().then_some(&held.verdict)
     }
 
     /// Returns what a start of the broker would lose, once the check knows it.
-    pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
-        Some(&self.report().filter(|report| report.stage > Stage::Rules && self.is_checked())?.loss)
+    pub(crate) fn loss_at_startup(&self) -> Option<&crate::plan::loss::LossAccount> {
+        let report = self.report()?;
+        (report.stage > ReportStage::RulesOnly && self.is_checked()).then_some(&report.loss)
     }
 
     /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
     pub(crate) fn is_refetched(&self, row: &PartitionRow) -> bool {
         matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed | RowStatus::ToTrim)
-            && self.derived().refetched.contains(&row.dir_name)
+            && self.verdict_parts().refetched_partitions.contains(&row.dir_name)
     }
 
-    /// Returns the damaged records that the scans of the rows have found.
     pub(crate) fn damage_in_rows(&self) -> Option<&DiskDamage> {
-        self.derived().damage.as_ref()
+        self.verdict_parts().damage.as_ref()
     }
 
     /// Checks whether the clean shutdown marker of `dir` is krescue's.
@@ -201,7 +211,6 @@ impl Logs {
         self.check.recovered_dirs.iter().any(|recovered| recovered == dir)
     }
 
-    /// Returns why the stopped broker stopped.
     pub(crate) fn last_stop(&self) -> Option<&LastStop> {
         self.check.last_stop.as_ref()
     }
@@ -209,64 +218,63 @@ impl Logs {
     /// Returns the newest check of the current process's startup.
     pub(crate) fn startup_check(&self) -> Option<&StartupCheck> {
         let pid = self.check.lifecycle?.pid;
-        self.check.startup.as_ref().filter(|check| check.pid == pid)
+        self.check.startup_check.as_ref().filter(|check| check.pid == pid)
     }
 
     pub(crate) fn diagnoses(&self) -> &[Diagnosis] {
-        self.check.diagnosed.as_ref().map_or(&[], |run| &run.diagnoses)
+        self.check.diagnosis_run.as_ref().map_or(&[], |run| &run.diagnoses)
     }
 
-    pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
-        let known = &mut self.check.lifecycle;
+    pub(crate) fn on_lifecycle(&mut self, new: Lifecycle) {
         // A stopping broker that has closed its ports looks like a starting one, so ignore `Launching` for a known pid.
-        let is_known = known.is_some_and(|known| known.pid == seen.pid);
-        if !(is_known && matches!(seen.phase, LifecyclePhase::Launching(_))) {
-            *known = Some(seen);
+        let is_same_process = self.check.lifecycle.is_some_and(|old| old.pid == new.pid);
+        if !(is_same_process && matches!(new.phase, LifecyclePhase::Launching(_))) {
+            self.check.lifecycle = Some(new);
         }
     }
 
     /// Checks whether `at` is before the end of the last watched startup.
-    pub(crate) fn is_before_startup(&self, at: Timestamp) -> bool {
-        self.check.up_at.is_some_and(|up_at| at < up_at)
+    pub(crate) fn is_before_broker_up(&self, at: Timestamp) -> bool {
+        self.check.broker_up_at.is_some_and(|up_at| at < up_at)
     }
 
-    /// Returns when the partitions were read, if the verdict rests on that.
+    /// Returns when the check's scan ended, or `None` if the check is incomplete or outdated.
     pub(crate) fn checked_at(&self) -> Option<Timestamp> {
         if self.is_checked() { self.check.checked_at } else { None }
     }
 
     pub(crate) fn on_check_started(&mut self) {
-        self.check.prepare();
+        self.check.begin_again();
         self.check.invalidate();
     }
 
-    pub(crate) fn on_rules(&mut self, problems: Arc<[Problem]>) {
-        self.check.rules = Rules::Known(problems);
+    pub(crate) fn set_rule_problems(&mut self, problems: Arc<[Problem]>) {
+        self.check.rules = RuleResults::Known(problems);
         self.check.invalidate();
     }
 
     pub(crate) fn on_check_scan_started(&mut self, is_read_only: bool) {
         self.results.is_read_only = is_read_only;
-        self.check.prepare();
+        self.check.begin_again();
         self.begin_scan(None);
-        self.set_stage(CheckStage::Scanning);
+        self.set_check_stage(CheckStage::Scanning);
     }
 
     pub(crate) fn on_check_scanned(&mut self, plan: &Arc<RecoveryPlan>, at: Timestamp) {
-        self.set_stage(CheckStage::Done);
+        self.set_check_stage(CheckStage::Done);
         self.check.checked_at = Some(at);
+        // `true` says that the broker is down, so the plan predicts its next startup.
         self.on_full_scan(plan, at, true);
     }
 
     pub(crate) fn on_check_failed(&mut self, cause: String) {
-        self.set_stage(CheckStage::Failed(cause));
+        self.set_check_stage(CheckStage::Failed(cause));
     }
 
-    /// Ends the scan of the automatic check, if it is running.
     pub(crate) fn stop_check(&mut self) {
         if self.is_check_scanning() {
-            self.set_stage(CheckStage::Stopped);
-            self.restore_unfinished();
+            self.set_check_stage(CheckStage::Stopped);
+            self.restore_unscanned_rows();
         }
     }
 
@@ -277,31 +285,30 @@ impl Logs {
         self.check.on_disk_changed(scanned);
         self.check.last_stop = None;
         self.check.recovered_dirs.clear();
-        self.check.diagnosed = None;
+        self.check.diagnosis_run = None;
         self.startup_summary = None;
     }
 
-    fn set_stage(&mut self, stage: CheckStage) {
+    fn set_check_stage(&mut self, stage: CheckStage) {
         self.check.stage = stage;
         self.check.invalidate();
     }
 
-    fn derived(&self) -> &Derived {
+    fn verdict_parts(&self) -> &VerdictParts {
         self.check.cache.0.get_or_init(|| {
-            let of_rows = (!self.has_check()).then(|| stopped::recorded_report(self));
-            let report = self.report().or(of_rows.as_ref()).filter(|report| report.verdict().is_some());
-            Derived {
-                text: report.map(|report| StartText::of(self, report)),
-                damage: DiskDamage::of(&self.row_problems(&[])),
-                refetched: self.report().map_or_default(|report| report.loss.refetched_partitions()),
-                of_rows,
+            let recorded = (!self.has_check()).then(|| stopped::recorded_report(self));
+            let report = self.report().or(recorded.as_ref()).filter(|report| report.verdict().is_some());
+            VerdictParts {
+                text: report.map(|report| StartExplanation::from_report(self, report)),
+                damage: DiskDamage::find(&self.row_problems(&[])),
+                refetched_partitions: self.report().map_or_default(|report| report.loss.refetched_partitions()),
+                recording_report: recorded,
             }
         })
     }
 
-    /// Checks whether the disk has changed since the log dirs were listed.
     pub(crate) fn is_listing_outdated(&self) -> bool {
-        self.check.rules == Rules::Outdated
+        self.check.rules == RuleResults::Outdated
     }
 
     /// Returns the problems of the rows that still hold, and that the preflight rules have not `reported`.
@@ -319,43 +326,49 @@ impl Logs {
     /// Checks whether a problem still holds. If its partition has changed since the scan, only damage that Kafka's
     /// startup leaves in place does.
     fn is_current(&self, problem: &Problem) -> bool {
-        let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
-        let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));
-        problem.finding.survives_startup() || id.is_none_or(|id| !self.check.outdated.contains(&id))
+        let dir = problem.dir.as_deref().and_then(|dir| self.dir_index(dir));
+        let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.row_id(dir, name));
+        problem.finding.survives_startup() || id.is_none_or(|id| !self.check.outdated_rows.contains(&id))
     }
 
-    /// Returns the loss to show for `row`. An undecided partition takes its numbers from the loss account, so that the
-    /// row agrees with the verdict. The records are unknown until the account has counted them.
+    /// Returns the loss to show for `row`. If Kafka would delete valid records (`Verdict::Ask`) and the operator has
+    /// not decided, the numbers come from the loss account, so that the row agrees with the verdict. The row's own
+    /// numbers apply if no count is to come from the check. Otherwise the number of records is unknown.
     pub(crate) fn loss_of(&self, row: &PartitionRow) -> RowLoss {
-        let own = row.loss();
-        let is_open = matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed);
-        if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
-            return own;
+        let row_loss = row.loss();
+        let is_undecided = matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed);
+        let loses_nothing = row_loss.bytes == 0 && !is_undecided;
+        if !matches!(row.verdict, Some(Verdict::Ask(_))) || loses_nothing {
+            return row_loss;
         }
-        let entries = self.report().map_or_default(|report| report.loss.entries.as_slice());
+        // The account is sorted by cause and partition.
+        let account = self.report().map_or_default(|report| report.loss.entries.as_slice());
         let key = (LossCause::StartupRecovery, &row.dir_name);
-        let rest = entries.iter().skip(entries.partition_point(|entry| (entry.cause, &entry.partition) < key));
-        let cuts = rest.take_while(|entry| (entry.cause, &entry.partition) == key);
-        match Count::total(cuts.clone()).number() {
-            records @ (None | Some(1..)) if is_open => RowLoss { records, bytes: cuts.map(|entry| entry.bytes).sum() },
-            _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
-            // The row counts only valid records, so its number would differ from the account's.
-            _ => {
-                let cuts = row.findings.iter().filter(|finding| finding.is_cut());
-                RowLoss { records: None, bytes: own.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
-            }
+        let first = account.partition_point(|entry| (entry.cause, &entry.partition) < key);
+        let entries = account.iter().skip(first).take_while(|entry| (entry.cause, &entry.partition) == key);
+        let records = Count::total(entries.clone()).value();
+        if is_undecided && records != Some(0) {
+            return RowLoss { records, bytes: entries.map(|entry| entry.bytes).sum() };
         }
+        let has_nothing_to_await = !self.has_check() || is_undecided && !self.awaits_verdict();
+        if has_nothing_to_await {
+            return row_loss;
+        }
+        // The row counts only valid records, so its number would differ from the account's.
+        let cuts = row.findings.iter().filter(|finding| finding.removes_bytes());
+        RowLoss { records: None, bytes: row_loss.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
     }
 
-    /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
-    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<RowLoss> {
+    /// Returns what Kafka would truncate from `rows`. If the loss account has truncated records without a proved copy,
+    /// their total on the whole broker replaces the number of records.
+    pub(crate) fn loss_at_risk(&self, rows: &[LogId]) -> Option<RowLoss> {
         let losses = rows.iter().filter_map(|id| Some(self.loss_of(self.row(*id)?)));
         let sum = losses.reduce(|sum, loss| RowLoss {
-            records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
+            records: sum.records.zip(loss.records).map(|(a, b)| a.saturating_add(b)),
             bytes: sum.bytes.saturating_add(loss.bytes),
         })?;
         let cuts = self.report().into_iter().flat_map(|report| report.loss.of_cause(LossCause::StartupRecovery));
-        let lost = Count::total(cuts.filter(|entry| entry.is_data_loss())).number();
+        let lost = Count::total(cuts.filter(|entry| entry.is_data_loss())).value();
         Some(RowLoss { records: lost.filter(|records| *records > 0).or(sum.records), ..sum })
     }
 }

@@ -9,6 +9,7 @@ use crate::log::{Finding, Severity};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{OnLoss, StopState, Verdict};
 
+/// What a watched Kafka startup reads of one partition, and what it has done to that partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct StartupRow {
     /// The segments that Kafka reads; `None` if that is unknown.
@@ -17,8 +18,7 @@ pub struct StartupRow {
     pub bytes: Option<u64>,
     /// What the most severe event did to the partition.
     pub(crate) damage: Option<StartupDamage>,
-    /// The severity of that event.
-    pub worst: Option<Severity>,
+    pub worst_severity: Option<Severity>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub(crate) enum StartupDamage {
 }
 
 impl StartupDamage {
-    /// Returns the keyword that the filter matches.
+    /// Returns the word by which the table's filter finds such a partition.
     fn keyword(self) -> &'static str {
         match self {
             Self::Truncated => "cut",
@@ -57,9 +57,9 @@ impl StartupRow {
             "recreated_empty" => StartupDamage::Recreated,
             _ => return,
         };
-        if self.worst.is_none_or(|worst| severity >= worst) {
+        if self.worst_severity.is_none_or(|worst| severity >= worst) {
             self.damage = Some(damage);
-            self.worst = Some(severity);
+            self.worst_severity = Some(severity);
         }
     }
 }
@@ -68,16 +68,14 @@ impl StartupRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LogId(pub u32);
 
-/// The state of one log dir in the dashboard.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct DirRow {
     pub path: PathBuf,
     /// The shortest part of its path that tells it apart from the other log dirs.
     pub label: String,
     /// How its broker stopped; `None` if that is unknown.
-    pub stop: Option<StopState>,
-    /// The evidence for `stop`.
-    pub why: String,
+    pub stop_state: Option<StopState>,
+    pub stop_evidence: String,
     /// The findings about the log dir itself, and those of preflight.
     pub findings: Vec<Finding>,
 }
@@ -90,11 +88,9 @@ impl DirRow {
     }
 }
 
-/// The state of one partition dir in the dashboard.
 #[derive(Debug, Clone, PartialEq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct PartitionRow {
-    /// The id, which is stable for the session.
     pub id: LogId,
     /// The index of its log dir in [`Logs::dirs`](super::Logs::dirs).
     pub dir: usize,
@@ -105,23 +101,21 @@ pub struct PartitionRow {
     /// The size of the `.log` files.
     pub bytes: Option<u64>,
     /// The bytes of them that Kafka reads at startup.
-    pub startup_reads: Option<u64>,
+    pub startup_read_bytes: Option<u64>,
     /// Its state in the newest scan, job or startup; `None` before the first.
     pub state: Option<LogState>,
-    /// Segments read by the scan that runs.
+    /// This and `bytes_read` count what the running scan has read.
     pub segments_read: u64,
-    /// Bytes read by the scan that runs.
     pub bytes_read: u64,
-    /// The verdict of its newest plan.
+    /// What its newest plan does with it. `Verdict::Ask` means that it needs a decision, until that is `accepted`.
     pub verdict: Option<Verdict>,
     pub findings: Vec<Finding>,
-    /// Its indexes in the newest plan: log dir, then partition.
-    pub plan: Option<(usize, usize)>,
-    /// Whether its plan shortens the log.
-    pub cuts: bool,
+    /// The index of its log dir in the newest plan, and its own index in that log dir.
+    pub plan_index: Option<(usize, usize)>,
+    /// Whether its plan, or else Kafka's startup, truncates or deletes a segment.
+    pub is_shortened: bool,
     /// Whether the operator chose to postpone the decision.
     pub is_postponed: bool,
-    /// What the broker's startup does with it.
     pub startup: Option<StartupRow>,
     /// Whether the newest listing has it. The id of a dir that is gone is not reused.
     pub is_listed: bool,
@@ -133,8 +127,8 @@ impl PartitionRow {
         self.dir_name == METADATA_LOG_DIR
     }
 
-    /// Returns the keyword of its state, which the filter matches. The screen shows a plainer label.
-    pub(crate) fn keyword(&self) -> &'static str {
+    /// Returns the word for its state by which the table's filter finds it. The screen shows a plainer label.
+    pub(crate) fn filter_keyword(&self) -> &'static str {
         if let Some(damage) = self.startup.as_ref().and_then(|startup| startup.damage) {
             return damage.keyword();
         }
@@ -143,7 +137,7 @@ impl PartitionRow {
             (Some(LogState::Waiting), _) => "waiting",
             (Some(LogState::Scanning), _) => "scanning",
             (Some(LogState::Applying), _) => "applying",
-            (Some(LogState::Done), Some(Verdict::Recover)) if self.cuts => "cut",
+            (Some(LogState::Done), Some(Verdict::Recover)) if self.is_shortened => "cut",
             (Some(LogState::Done), Some(Verdict::Ask(ask))) if ask.accepted => match ask.decided {
                 OnLoss::Leave => "kept",
                 OnLoss::SetAside => "aside",
@@ -158,10 +152,11 @@ impl PartitionRow {
         }
     }
 
+    /// Returns the filter's word for a verdict that is not applied yet.
     fn planned_keyword(&self, verdict: &Verdict) -> &'static str {
         match verdict {
             Verdict::Nothing => "no change",
-            Verdict::Recover if self.cuts => "would cut",
+            Verdict::Recover if self.is_shortened => "would cut",
             Verdict::Recover => "rebuild",
             Verdict::Mend => "mend",
             Verdict::TakeBack => "take back",
@@ -182,17 +177,15 @@ impl PartitionRow {
         }
     }
 
-    /// Returns the first of its most severe findings.
-    pub(crate) fn worst(&self) -> Option<&Finding> {
+    pub(crate) fn worst_finding(&self) -> Option<&Finding> {
         self.findings.iter().reduce(|worst, finding| if finding.severity > worst.severity { finding } else { worst })
     }
 
     pub(crate) fn severity(&self) -> Option<Severity> {
-        self.worst().map(|finding| finding.severity)
+        self.worst_finding().map(|finding| finding.severity)
     }
 
-    /// Returns the decision that it needs, if any.
-    pub(crate) fn open_ask(&self) -> Option<&crate::plan::LossDecision> {
+    pub(crate) fn open_decision(&self) -> Option<&crate::plan::LossDecision> {
         match &self.verdict {
             Some(Verdict::Ask(ask)) if !ask.accepted && self.state != Some(LogState::Done) => Some(ask),
             _ => None,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::row::{PartitionRow, StartupDamage};
-use crate::dashboard::kit::is_minor;
+use crate::dashboard::kit::is_minor_partition;
 use crate::engine::LogState;
 use crate::log::{Finding, Severity};
 use crate::plan::{OnLoss, Verdict};
@@ -49,6 +49,7 @@ pub(crate) struct RowLoss {
 }
 
 impl PartitionRow {
+    /// Returns the status that the table shows. The metadata log has its own, unless something happens to it.
     pub(crate) fn status(&self) -> RowStatus {
         let status = self.startup_status().unwrap_or_else(|| self.scan_status());
         if self.is_metadata_log() && !status.is_problem() && status != RowStatus::Trimmed {
@@ -66,16 +67,22 @@ impl PartitionRow {
             (Some(StartupDamage::Truncated), _) => RowStatus::Trimmed,
             (Some(_), _) => RowStatus::Lost,
             (None, Some(LogState::Waiting)) => RowStatus::Waiting,
-            (None, _) if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
+            (None, _) if self.has_lasting_damage() => RowStatus::Damaged,
             (None, Some(LogState::Done)) => RowStatus::Ok,
             (None, _) => RowStatus::NotScanned,
         })
     }
 
+    /// Checks whether the partition has damage that Kafka's startup leaves in place.
+    fn has_lasting_damage(&self) -> bool {
+        self.findings.iter().any(Finding::survives_startup)
+    }
+
     /// Returns the status by the newest scan or job: by its progress first, then by its plan, then by its findings.
+    /// `Verdict::Ask` means that Kafka would delete valid records, so the operator must choose a repair.
     fn scan_status(&self) -> RowStatus {
         let by_findings = |otherwise| match self.severity() {
-            _ if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
+            _ if self.has_lasting_damage() => RowStatus::Damaged,
             Some(Severity::Fatal | Severity::Loss) => RowStatus::Damaged,
             Some(Severity::Warning) => RowStatus::Warning,
             Some(Severity::Routine) | None => otherwise,
@@ -84,7 +91,7 @@ impl PartitionRow {
             (None, _) => by_findings(RowStatus::NotScanned),
             (Some(LogState::Waiting), _) => RowStatus::Waiting,
             (Some(LogState::Scanning | LogState::Applying), _) => RowStatus::InProgress,
-            (Some(LogState::Done), Some(Verdict::Recover)) if self.cuts => RowStatus::Trimmed,
+            (Some(LogState::Done), Some(Verdict::Recover)) if self.is_shortened => RowStatus::Trimmed,
             (Some(LogState::Done), Some(Verdict::Recover | Verdict::Nothing) | None) => RowStatus::Ok,
             (Some(LogState::Done), Some(_)) => RowStatus::Changed,
             (_, Some(Verdict::Ask(ask))) if ask.accepted => RowStatus::ToChange,
@@ -92,12 +99,8 @@ impl PartitionRow {
             (_, Some(Verdict::Ask(_))) => RowStatus::NeedsDecision,
             (_, Some(Verdict::Refused { .. })) => RowStatus::CannotLoad,
             (_, Some(Verdict::Unreadable { .. })) => RowStatus::Unreadable,
-            (_, Some(Verdict::Recover)) => match by_findings(RowStatus::Ok) {
-                RowStatus::Damaged if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
-                _ if self.cuts => RowStatus::ToTrim,
-                status => status,
-            },
-            (_, Some(Verdict::Nothing) | None) => by_findings(RowStatus::Ok),
+            (_, Some(Verdict::Recover)) if self.is_shortened && !self.has_lasting_damage() => RowStatus::ToTrim,
+            (_, Some(Verdict::Recover | Verdict::Nothing) | None) => by_findings(RowStatus::Ok),
             // While the broker is running, a scan reads a partition but plans nothing for it.
             (_, Some(Verdict::Skipped { .. })) if self.segments_read > 0 => by_findings(RowStatus::Ok),
             (_, Some(Verdict::Skipped { .. })) => by_findings(RowStatus::Skipped),
@@ -105,18 +108,18 @@ impl PartitionRow {
         }
     }
 
-    /// Checks whether the partition is empty or belongs to an internal topic.
-    pub(crate) fn is_minor(&self) -> bool {
-        is_minor(&self.dir_name, self.bytes)
+    pub(crate) fn is_empty_or_internal(&self) -> bool {
+        is_minor_partition(&self.dir_name, self.bytes)
     }
 
     /// Checks whether the partition is empty or internal, and has no scan result yet.
-    pub(crate) fn is_unread_minor(&self) -> bool {
-        self.is_minor() && matches!(self.status(), RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped)
+    pub(crate) fn is_unscanned_minor(&self) -> bool {
+        self.is_empty_or_internal()
+            && matches!(self.status(), RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped)
     }
 
     /// Returns the key of the default order: by state, then the largest loss first.
-    pub(crate) fn priority(&self) -> (RowStatus, Reverse<RowLoss>) {
+    pub(crate) fn urgency_key(&self) -> (RowStatus, Reverse<RowLoss>) {
         let status = self.status();
         // Rows in progress stay in place while their findings arrive.
         let loss = match status {
@@ -126,8 +129,7 @@ impl PartitionRow {
         (status, Reverse(loss))
     }
 
-    /// Returns the state for the screen.
-    pub(crate) fn label(&self) -> &'static str {
+    pub(crate) fn status_label(&self) -> &'static str {
         match self.status() {
             RowStatus::NeedsDecision => "Needs decision",
             RowStatus::CannotLoad => "Cannot load",
@@ -145,8 +147,7 @@ impl PartitionRow {
             RowStatus::InProgress => "Scanning",
             RowStatus::ToTrim => "To trim",
             RowStatus::Trimmed => "Trimmed",
-            RowStatus::ToChange => self.change_labels()[0],
-            RowStatus::Changed => self.change_labels()[1],
+            status @ (RowStatus::ToChange | RowStatus::Changed) => self.change_label(status),
             RowStatus::Warning => "Warning",
             RowStatus::Ok => "OK",
             RowStatus::Waiting => "Waiting",
@@ -156,9 +157,9 @@ impl PartitionRow {
         }
     }
 
-    /// Returns the labels of its planned change before and after the apply.
-    fn change_labels(&self) -> [&'static str; 2] {
-        match &self.verdict {
+    /// Returns the label of the change that its plan makes, or has made.
+    fn change_label(&self, status: RowStatus) -> &'static str {
+        let [planned, applied] = match &self.verdict {
             Some(Verdict::Ask(ask)) => match ask.decided {
                 OnLoss::Leave => ["To keep as is", "Kept as is"],
                 OnLoss::SetAside => ["To quarantine", "Quarantined"],
@@ -170,9 +171,11 @@ impl PartitionRow {
             Some(Verdict::Move(_)) => ["To move", "Moved"],
             Some(Verdict::TakeBack) => ["To restore", "Restored"],
             _ => ["To repair", "Repaired"],
-        }
+        };
+        if status == RowStatus::Changed { applied } else { planned }
     }
 
+    /// Returns what its plan removes, or else what Kafka's next startup would. It is zero once a startup has begun.
     pub(crate) fn loss(&self) -> RowLoss {
         let (records, bytes) = match &self.verdict {
             _ if self.startup.is_some() => (Some(0), 0),
@@ -191,8 +194,8 @@ impl PartitionRow {
 
     /// Returns how many records the corrupt batch at the trimmed end had, by its header. More may follow it.
     pub(crate) fn corrupt_records(&self) -> Option<u64> {
-        let mut places = self.findings.iter().filter_map(|finding| finding.damage);
-        let damage = places.find(|damage| !damage.survives_startup && damage.resume_offset.is_none())?;
+        let mut damages = self.findings.iter().filter_map(|finding| finding.damage);
+        let damage = damages.find(|damage| !damage.survives_startup && damage.resume_offset.is_none())?;
         let delta = damage.last_offset?.0.checked_sub(damage.first_offset.0)?;
         u64::try_from(delta).ok()?.checked_add(1)
     }
@@ -202,7 +205,7 @@ impl PartitionRow {
         let planned = match &self.startup {
             Some(startup) => startup.bytes,
             None if reads_everything => self.bytes,
-            None => self.startup_reads,
+            None => self.startup_read_bytes,
         };
         // A scan that finds damage also reads the segments after it.
         match planned? {

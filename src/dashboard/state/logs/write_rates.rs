@@ -41,7 +41,6 @@ pub(crate) struct WriteRates {
     topics: Vec<(String, u64)>,
 }
 
-/// The write rate of the host over time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct WriteGraph {
     pub(crate) minutes: i64,
@@ -50,14 +49,14 @@ pub(crate) struct WriteGraph {
 }
 
 impl WriteRates {
-    /// Takes a new sample. Without one before it, the broker has just started or the dashboard has just opened.
-    pub(crate) fn record(&mut self, before: Option<&HostSample>, sample: &HostSample) {
-        let Some(before) = before else {
+    /// Takes a new sample. Without a `previous` one, the broker has just started or the dashboard has just opened.
+    pub(crate) fn record(&mut self, previous: Option<&HostSample>, sample: &HostSample) {
+        let Some(previous) = previous else {
             *self = Self::default();
             return;
         };
         for dir in &sample.dirs {
-            let Some(old) = before.dir(&dir.files.path) else { continue };
+            let Some(old) = previous.dir(&dir.files.path) else { continue };
             if dir.at < old.at {
                 // The clock was set back.
                 *self = Self::default();
@@ -67,20 +66,20 @@ impl WriteRates {
                 self.recent.entry(dir.files.path.clone()).or_default().push_back(appends);
             }
         }
-        let Some(end) = self.end() else { return };
+        let Some(end) = self.newest_time() else { return };
         self.periods.retain(|period| period.to.0 > end.0 - MAX_GRAPH_MS);
         for appends in self.recent.values_mut() {
             appends.retain(|append| append.period.to.0 > end.0 - WINDOW_MS);
         }
-        self.sum_up();
+        self.recompute_rates();
     }
 
-    fn end(&self) -> Option<Timestamp> {
+    fn newest_time(&self) -> Option<Timestamp> {
         self.periods.iter().map(|period| period.to).max()
     }
 
     /// Recomputes the rate of each partition and of each topic from the appends within the window.
-    fn sum_up(&mut self) {
+    fn recompute_rates(&mut self) {
         self.partitions.clear();
         for appends in self.recent.values() {
             let ms: i64 = appends.iter().map(|append| append.period.to.0 - append.period.from.0).sum();
@@ -108,25 +107,24 @@ impl WriteRates {
         self.topics.iter().map(|(_, rate)| rate).sum()
     }
 
-    /// Returns the topics that are being written with their rates, fastest first.
-    pub(crate) fn topics(&self) -> &[(String, u64)] {
+    pub(crate) fn topic_rates(&self) -> &[(String, u64)] {
         &self.topics
     }
 
-    pub(crate) fn of_partition(&self, partition: &TopicPartition) -> u64 {
+    pub(crate) fn partition_rate(&self, partition: &TopicPartition) -> u64 {
         self.partitions.get(partition).copied().unwrap_or(0)
     }
 
     /// Returns when the newest period with an append ended, or else when the graph begins.
-    pub(crate) fn quiet_since(&self) -> Option<Timestamp> {
-        let busy = self.periods.iter().filter(|period| period.bytes > 0).map(|period| period.to).max();
-        busy.or(self.periods.front().map(|period| period.from))
+    pub(crate) fn idle_since(&self) -> Option<Timestamp> {
+        let last_write = self.periods.iter().filter(|period| period.bytes > 0).map(|period| period.to).max();
+        last_write.or(self.periods.front().map(|period| period.from))
     }
 
-    /// Returns the rate of the host in this many steps.
+    /// Returns the write rate of the host over the last minutes, divided into `steps` equal spans.
     pub(crate) fn graph(&self, steps: u16) -> WriteGraph {
         let start = self.periods.iter().map(|period| period.from.0).min().unwrap_or(0);
-        let end = self.end().map_or(0, |time| time.0);
+        let end = self.newest_time().map_or(0, |time| time.0);
         let minutes =
             GRAPH_MINUTES.into_iter().find(|minutes| minutes * 60_000 >= end - start).unwrap_or(MAX_GRAPH_MS / 60_000);
         let time_of = |step: u16| end - minutes * 60_000 * i64::from(steps - step) / i64::from(steps);
@@ -158,8 +156,8 @@ impl Appends {
         let mut by_partition = Vec::new();
         for sampled in new.files.partitions.iter().filter(|partition| partition.usage.kind != UsageKind::FutureDirs) {
             if let Some(partition) = &sampled.partition
-                && let Some(before) = old.files.partition(&sampled.usage.name)
-                && let bytes @ 1.. = appended(before, sampled)
+                && let Some(old_sample) = old.files.partition(&sampled.usage.name)
+                && let bytes @ 1.. = appended_bytes(old_sample, sampled)
             {
                 by_partition.push((partition.clone(), bytes));
             }
@@ -170,12 +168,12 @@ impl Appends {
 }
 
 /// Returns what the formerly active segment has gained, and the segments after it. Older ones only shrink or disappear.
-fn appended(old: &PartitionSample, new: &PartitionSample) -> u64 {
+fn appended_bytes(old: &PartitionSample, new: &PartitionSample) -> u64 {
     let Some(active) = old.segments.last() else { return 0 };
     let newest = new.segments.iter().rev().take_while(|segment| segment.base_offset >= active.base_offset);
     let gains = newest.map(|segment| {
-        let known = if segment.base_offset == active.base_offset { active.bytes } else { 0 };
-        segment.bytes.saturating_sub(known)
+        let old_bytes = if segment.base_offset == active.base_offset { active.bytes } else { 0 };
+        segment.bytes.saturating_sub(old_bytes)
     });
     gains.sum()
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::folder::ScanFolder;
 use super::record::read_record;
-use super::saved::SavedFolders;
+use super::saved::PrescanFolders;
 use crate::format::checksum::crc32c;
 use crate::terms::Offset;
 
@@ -36,6 +36,7 @@ pub(in crate::engine) enum IndexComparison {
 pub(in crate::engine) struct AbortNote {
     /// The last ABORT marker that its index has listed.
     pub(in crate::engine) last_abort: Option<Offset>,
+    /// The version of the index that was last compared with the segment, and the result.
     pub(in crate::engine) compared: Option<(IndexVersion, IndexComparison)>,
 }
 
@@ -46,16 +47,16 @@ pub(in crate::engine) struct AbortNotes(pub(in crate::engine) BTreeMap<String, A
 impl AbortNotes {
     /// Reads this user's notes, and those of the broker's user, who could as well change the indexes.
     pub(in crate::engine) fn load(state_dir: &Path, log_dir: &Path) -> Self {
-        let mut folders = SavedFolders::find(state_dir, log_dir).peers;
+        let mut folders = PrescanFolders::find(state_dir, log_dir).owner_folders;
         folders.extend(ScanFolder::open(state_dir));
         let read = |folder: &ScanFolder| -> Option<Self> {
-            serde_json::from_slice(&read_record(&folder.dir.read(&file_name(log_dir)?).ok()?)?).ok()
+            serde_json::from_slice(&read_record(&folder.dir.open_read(&file_name(log_dir)?).ok()?)?).ok()
         };
         let mut notes = Self::default();
         for (key, note) in folders.iter().filter_map(read).flat_map(|saved| saved.0) {
-            let known = notes.0.entry(key).or_default();
-            known.last_abort = known.last_abort.max(note.last_abort);
-            known.compared = note.compared.or(known.compared);
+            let merged = notes.0.entry(key).or_default();
+            merged.last_abort = merged.last_abort.max(note.last_abort);
+            merged.compared = note.compared.or(merged.compared);
         }
         notes
     }

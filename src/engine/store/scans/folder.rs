@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::record::{ScanRecord, read_record};
-use crate::disk::{FileVersion, PAGE_BYTES, PrivateDir, VolumeSpace, changes_forbidden, files};
+use crate::disk::{FileVersion, PAGE_BYTES, PrivateDir, VolumeSpace, files, read_only_reason};
 
 /// The most that the stored scans of one user take.
 const MAX_BYTES: u64 = 1 << 30;
@@ -24,7 +24,7 @@ pub(super) fn record_name(version: FileVersion) -> String {
 }
 
 /// Returns the space that a record of `len` bytes takes.
-pub(super) fn allocated(len: u64) -> u64 {
+pub(super) fn disk_bytes(len: u64) -> u64 {
     len.next_multiple_of(PAGE_BYTES)
 }
 
@@ -46,16 +46,17 @@ impl ScanFolder {
     /// Opens the folder, if it exists, can be trusted and may be changed.
     pub(in crate::engine) fn open(state_dir: &Path) -> Option<Self> {
         let dir = PrivateDir::open(&Self::path(state_dir)).ok()?;
-        changes_forbidden().is_none().then_some(Self { dir })
+        read_only_reason().is_none().then_some(Self { dir })
     }
 
     /// Opens the folder, and first creates it if the volume has space for records.
     pub(super) fn create(state_dir: &Path) -> Option<Self> {
-        if changes_forbidden().is_none() && limit(state_dir, 0) > 0 {
+        if read_only_reason().is_none() && space_limit(state_dir, 0) > 0 {
             let path = Self::path(state_dir);
             // Kubernetes' `fsGroup` sets the setgid and group write bits. It also changes the ctime of each segment,
             // which makes every record in the folder invalid.
-            if path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & 0o2020 == 0o2020) {
+            let has_fs_group_bits = |stat: Metadata| stat.is_dir() && stat.mode() & 0o2020 == 0o2020;
+            if path.symlink_metadata().is_ok_and(has_fs_group_bits) {
                 files::remove_dir_all(&path).ok()?;
             }
             files::create_dir_all(&path, 0o700).ok()?;
@@ -70,10 +71,9 @@ impl ScanFolder {
     }
 
     pub(in crate::engine) fn used_bytes(&self) -> u64 {
-        self.records().map(|(_, stat)| allocated(stat.len())).sum()
+        self.records().map(|(_, stat)| disk_bytes(stat.len())).sum()
     }
 
-    /// Deletes every record.
     pub(in crate::engine) fn clear(&self) {
         for (name, _) in self.records() {
             self.remove(&name);
@@ -88,13 +88,13 @@ impl ScanFolder {
     /// Deletes the old records, and the outdated ones if space is short. Returns the bytes that may be added.
     pub(super) fn prune(&self, state_dir: &Path) -> u64 {
         let mut used = self.used_bytes();
-        let limit = limit(state_dir, used);
-        let is_short = used > limit / 4;
+        let limit = space_limit(state_dir, used);
+        let is_space_short = used > limit / 4;
         for (name, stat) in self.records() {
             let age = stat.modified().ok().and_then(|time| time.elapsed().ok());
-            if age > Some(MAX_AGE) || is_short && self.scanned_bytes(&name).is_none() {
+            if age > Some(MAX_AGE) || is_space_short && self.scanned_bytes(&name).is_none() {
                 self.remove(&name);
-                used = used.saturating_sub(allocated(stat.len()));
+                used = used.saturating_sub(disk_bytes(stat.len()));
             }
         }
         limit.saturating_sub(used)
@@ -102,14 +102,14 @@ impl ScanFolder {
 
     /// Returns how much of its segment a record covers; `None` if the segment has changed.
     fn scanned_bytes(&self, name: &str) -> Option<u64> {
-        let bytes = read_record(&self.dir.edit(name).ok()?)?;
+        let bytes = read_record(&self.dir.open_read_write(name).ok()?)?;
         let record = ScanRecord::decode(&bytes)?;
         record.position_in(FileVersion::of(record.segment)?)
     }
 }
 
 /// Returns the most that the records may take, of which `used` bytes are on the volume already.
-pub(super) fn limit(state_dir: &Path, used: u64) -> u64 {
+pub(super) fn space_limit(state_dir: &Path, used: u64) -> u64 {
     let absolute = std::path::absolute(state_dir).unwrap_or_default();
     let Some(space) = absolute.ancestors().find_map(|dir| VolumeSpace::of(dir).ok()) else {
         return 0;
@@ -119,13 +119,13 @@ pub(super) fn limit(state_dir: &Path, used: u64) -> u64 {
     bytes.min(inodes.saturating_mul(PAGE_BYTES)).min(MAX_BYTES)
 }
 
-/// Deletes the stored scans if their volume has filled up since they were written.
+/// Deletes the stored scans if their volume has filled up, so that they now take more than twice their limit.
 pub(crate) fn release_scan_space(state_dir: &Path) {
     if let Some(folder) = ScanFolder::open(state_dir)
-        && limit(state_dir, 0) < MAX_BYTES / 2
+        && space_limit(state_dir, 0) < MAX_BYTES / 2
     {
         let used = folder.used_bytes();
-        if used / 2 > limit(state_dir, used) {
+        if used / 2 > space_limit(state_dir, used) {
             folder.clear();
         }
     }

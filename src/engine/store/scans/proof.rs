@@ -2,19 +2,22 @@
 //! while the broker runs, so that a later recovery can skip those batches. That is safe only with this proof.
 //!
 //! Kafka appends to a segment, truncates it or replaces it. A replacement has another identity. Batches that follow a
-//! truncation have another leader epoch, unless they are the same batches again. Those may not be on disk yet, and nothing
-//! in the segment tells them from the scanned ones. So the truncation itself must be ruled out:
+//! truncation have another leader epoch, unless they are the same batches again. Those may not be on disk yet, and
+//! nothing in the segment tells them from the scanned ones. So the truncation itself must be ruled out:
 //!
 //! - Kafka syncs a new producer snapshot where it truncates, before it fetches again.
-//! - It writes none at the start of a segment, or where a snapshot exists. Such a place is safe only if it was below the
-//!   high watermark at the scan, because replication keeps committed records.
+//! - It writes none at the start of a segment, or where a snapshot exists. Such a place is safe only if it was below
+//!   the high watermark at the scan, because replication keeps committed records.
 //! - An unclean election breaks that rule. Then the server log names the truncation.
+//!
+//! A *record* is the file with a segment's saved scan, and its *checkpoints* are the positions that the scan reached. A
+//! file's *identity* is its inode, generation and birth time. A mount's identity changes with a reboot or a new mount.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use super::record::{PrefixEvidence, ScanRecord};
-use crate::disk::{FileVersion, IdentifiedFile, RealStorage, WINDOW};
+use crate::disk::{FileVersion, IdentifiedFile, RealStorage, WINDOW_BYTES};
 use crate::engine::read::dir_facts::read_whole;
 use crate::format::checksum::{crc32c, crc32c_append};
 use crate::format::file_name::{FileKind, PARTITION_METADATA, PartitionFile, segment_file_name};
@@ -23,8 +26,8 @@ use crate::log::{SegmentLimits, SegmentScanner};
 use crate::plan::saved_scan::UnusedReason;
 use crate::terms::Offset;
 
-/// The bytes of a batch that its CRC does not cover.
-const UNCHECKED_BYTES: usize = 21;
+/// The CRC of a batch covers its bytes from this position on.
+const CRC_COVERAGE_START: usize = 21;
 const MAX_PARTITION_METADATA_BYTES: u64 = 4096;
 
 /// The base offsets of a partition's segments in ascending order, and the offsets of its producer snapshots.
@@ -52,12 +55,12 @@ impl PartitionNames {
     /// Returns the snapshots within a segment, with their modification times.
     pub(super) fn snapshots_in(&self, dir: &Path, base_offset: Offset) -> Vec<(Offset, i64)> {
         let next = self.segments.iter().find(|base| **base > base_offset);
-        let timed = |offset: &Offset| {
+        let with_mtime = |offset: &Offset| {
             let version = FileVersion::of(&dir.join(segment_file_name(*offset, FileKind::Snapshot)));
             (*offset, version.map_or(0, |version| version.mtime_ns))
         };
         let is_inside = |offset: &&Offset| **offset >= base_offset && next.is_none_or(|next| *offset < next);
-        self.snapshots.iter().filter(is_inside).map(timed).collect()
+        self.snapshots.iter().filter(is_inside).map(with_mtime).collect()
     }
 }
 
@@ -73,7 +76,7 @@ pub(super) struct ScannedPrefix {
 
 /// A segment that a saved scan may describe.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct SegmentPlace {
+pub(super) struct SegmentToProve {
     pub(super) path: PathBuf,
     pub(super) base_offset: Offset,
     pub(super) limits: SegmentLimits,
@@ -88,7 +91,7 @@ pub(super) struct SegmentPlace {
 
 /// A segment as it is now.
 pub(super) struct OpenSegment<'a> {
-    pub(super) place: &'a SegmentPlace,
+    pub(super) place: &'a SegmentToProve,
     pub(super) opened: IdentifiedFile,
     /// What a record must have in its head. It has no path and no device number, which differ between containers.
     /// Its first word, the release, is not compared: after an upgrade, the old service may still be running.
@@ -99,7 +102,7 @@ pub(super) struct OpenSegment<'a> {
 
 impl<'a> OpenSegment<'a> {
     /// Returns `None` if the file has no lasting identity.
-    pub(super) fn open(place: &'a SegmentPlace) -> io::Result<Option<Self>> {
+    pub(super) fn open(place: &'a SegmentToProve) -> io::Result<Option<Self>> {
         let opened = IdentifiedFile::open(&place.path)?;
         let Some(identity) = &opened.identity else {
             return Ok(None);
@@ -120,51 +123,46 @@ impl<'a> OpenSegment<'a> {
     }
 
     /// Returns what a record claims about this file. It counts only after [`Self::begins_with`].
-    pub(super) fn claimed_by(&self, record: &ScanRecord<'_>) -> Result<ScannedPrefix, UnusedReason> {
-        let [then, now] = [record.conditions, self.conditions.as_bytes()]
+    pub(super) fn claimed_prefix(&self, record: &ScanRecord<'_>) -> Result<ScannedPrefix, UnusedReason> {
+        let [saved, current] = [record.conditions, self.conditions.as_bytes()]
             .map(|conditions| conditions.split(|byte| *byte == b' ').skip(1).collect::<Vec<_>>());
         // The index settings are the last two words.
-        let is_same_file = then.iter().rev().skip(2).eq(now.iter().rev().skip(2));
-        if !is_same_file
-            || record.checkpoints.last().is_some_and(|checkpoint| checkpoint.position > self.opened.version.len)
-        {
+        let is_same_file = saved.iter().rev().skip(2).eq(current.iter().rev().skip(2));
+        let has_shrunk = record.checkpoints.last().is_some_and(|last| last.position > self.opened.version.len);
+        if !is_same_file || has_shrunk {
             Err(UnusedReason::SegmentChanged)
-        } else if then != now {
+        } else if saved != current {
             Err(UnusedReason::SettingsChanged)
         } else {
-            self.decoded(record).ok_or(UnusedReason::Corrupt)
+            self.decode_prefix(record).ok_or(UnusedReason::Corrupt)
         }
     }
 
-    fn decoded(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
+    fn decode_prefix(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
         let last = record.checkpoints.last()?;
-        // The scanner rejects a longer file only at its first byte.
+        // The scanner rejects a file above 2 GiB only at its first byte, so a resumed scanner would miss that.
         let len = Some(self.opened.version.len).filter(|len| i32::try_from(*len).is_ok())?;
         let scanner = record.resume(SegmentScanner::summarizing(self.place.base_offset, len, self.place.limits))?;
         let evidence = PrefixEvidence::decode(last.evidence)?;
         let header = BatchHeader::decode(&evidence.last_header)?;
-        scanner.ends_with(&header).then_some(ScannedPrefix {
-            scanner,
-            position: last.position,
-            version: last.version,
-            evidence,
-        })
+        let prefix = ScannedPrefix { scanner, position: last.position, version: last.version, evidence };
+        prefix.scanner.ends_with(&header).then_some(prefix)
     }
 
     /// Checks that the segment still begins with the scanned batches. Its length and times must show only appends, no
     /// truncation may have happened, and the last scanned batch must be unchanged.
     pub(super) fn begins_with(&self, prefix: &ScannedPrefix) -> io::Result<bool> {
-        let then = prefix.version;
+        let at_scan = prefix.version;
         let now = self.opened.version;
         let evidence = &prefix.evidence;
         let Some(header) = BatchHeader::decode(&evidence.last_header).filter(|header| header.magic == MAGIC) else {
             return Ok(false);
         };
-        // After a power cut, a newer time with the same length only means that an append was lost.
-        let is_rewritten = evidence.mount == self.place.mount
-            && [then.len, now.len] == [prefix.position; 2]
-            && now.mtime_ns != then.mtime_ns;
-        let is_rolled_back = now.mtime_ns < then.mtime_ns;
+        // A new time with the same length means a rewrite. On a new mount, it may be an append lost in a power cut.
+        let is_same_mount = evidence.mount == self.place.mount;
+        let has_scanned_len = at_scan.len == prefix.position && now.len == prefix.position;
+        let is_rewritten = is_same_mount && has_scanned_len && now.mtime_ns != at_scan.mtime_ns;
+        let is_rolled_back = now.mtime_ns < at_scan.mtime_ns;
         let is_shorter = self.data_len < prefix.position;
         if is_rewritten || is_rolled_back || is_shorter || self.may_be_refetched(prefix, header.last_offset()) {
             return Ok(false);
@@ -194,21 +192,22 @@ impl<'a> OpenSegment<'a> {
         has_lost_cache && was_written && can_truncate_unseen
     }
 
+    /// Checks that the last scanned batch is still in its place, with the same header and a matching CRC.
     fn has_last_batch(&self, prefix: &ScannedPrefix, header: &BatchHeader) -> io::Result<bool> {
         let end = prefix.position;
         let Some(start) = end.checked_sub(header.size()).filter(|start| *start < end) else {
             return Ok(false);
         };
         let mut crc = 0;
-        let mut piece = Vec::new();
-        for at in (start..end).step_by(WINDOW) {
-            piece.resize(usize::try_from(end - at).unwrap_or(WINDOW).min(WINDOW), 0);
-            let read = self.opened.file.fill(&mut piece, at)?;
-            if read < piece.len() || at == start && !piece.starts_with(&prefix.evidence.last_header) {
+        let mut chunk = Vec::new();
+        for at in (start..end).step_by(WINDOW_BYTES) {
+            chunk.resize(usize::try_from(end - at).unwrap_or(WINDOW_BYTES).min(WINDOW_BYTES), 0);
+            let read = self.opened.file.fill(&mut chunk, at)?;
+            if read < chunk.len() || at == start && !chunk.starts_with(&prefix.evidence.last_header) {
                 return Ok(false);
             }
-            let unchecked = if at == start { UNCHECKED_BYTES } else { 0 };
-            crc = crc32c_append(crc, piece.get(unchecked..).unwrap_or_default());
+            let unchecked = if at == start { CRC_COVERAGE_START } else { 0 };
+            crc = crc32c_append(crc, chunk.get(unchecked..).unwrap_or_default());
         }
         Ok(crc == header.crc)
     }

@@ -1,12 +1,12 @@
-//! Finds and reads the scans that `prescan` has saved, also those of the broker's user. `prescan` checks new batches
-//! while the broker runs, and saves a *record* for each segment, so that a recovery can skip them. A *pass* is one of
-//! its rounds over the log dirs.
+//! Finds and reads *saved scans*. The `prescan` service checks new batches while the broker runs, and saves its
+//! progress in each segment so that a recovery can skip them. A *pass* is one of its rounds over the log dirs. A
+//! *stored scan* is the same progress, but written by a planning run. The file of either kind is a *record*.
 //!
-//! Another user's record counts only for a segment of that user, who could as well write the partition's files.
+//! krescue may run as root or as the broker's user, and each user has separate folders. Another user's record counts
+//! only for a segment that this other user owns, and so could have forged anyway.
 //!
-//! If a full read finds damage, the other user's records of that segment must not be used either. Root deletes those of
-//! the broker's user. That user cannot delete root's, and leaves an empty *doubt note* for root instead. A false note
-//! costs only a scan.
+//! If a full read finds damage, no record of that segment may be used. Root deletes those of the broker's user. That
+//! user cannot delete root's, and leaves an empty *doubt note* for root instead. A false note costs only a scan.
 //!
 //! A *boot note* says in which boot and mount `prescan` last saw a log dir, and so reveals a lost page cache. The files
 //! may not: a sync leaves them consistent, so a power cut soon after it loses later writes without a trace.
@@ -22,9 +22,9 @@ use std::time::SystemTime;
 use nix::unistd::{Uid, User, geteuid};
 
 use super::folder::{SUFFIX, ScanFolder, record_name};
-use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
+use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentToProve};
 use super::record::{ScanRecord, has_other_format, last_position, read_record};
-use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, cache_identity, changes_forbidden};
+use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, cache_identity, read_only_reason};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT};
 use crate::log::SegmentScan;
@@ -40,7 +40,7 @@ const STATE_DIR_IN_HOME: &str = ".local/state/krescue";
 const SECOND_NS: i64 = 1_000_000_000;
 /// A broker that wrote this long after the last pass ran without the service, so the boot note does not describe
 /// its stop.
-const MAX_GAP_NS: i64 = 600 * SECOND_NS;
+const MAX_NOTE_AGE_NS: i64 = 600 * SECOND_NS;
 /// The length to which a boot note is padded, so that one write replaces it.
 const BOOT_NOTE_BYTES: usize = 96;
 
@@ -48,11 +48,11 @@ pub(super) fn folder_path(state_dir: &Path, user: u32) -> PathBuf {
     state_dir.join(format!("prescan-{user}"))
 }
 
-/// Returns the group that can replace any partition of `log_dir`, and so gains nothing by a forged scan. With `fsGroup`,
-/// Kubernetes lets it write every file of the volume, the saved scans too.
+/// Returns the group that can replace any partition of `log_dir`, and so gains nothing by a forged scan. With
+/// `fsGroup`, Kubernetes lets it write every file of the volume, the saved scans too.
 pub(super) fn writing_group(log_dir: &Path) -> Option<u32> {
     let stat = log_dir.metadata().ok()?;
-    // With the sticky bit, only an owner can replace a name.
+    // The group needs the write and search bits. With the sticky bit, only an owner can replace a name.
     (stat.mode() & 0o1030 == 0o030).then(|| stat.gid())
 }
 
@@ -66,28 +66,29 @@ pub(super) fn saved_name(segment: &Path, version: FileVersion) -> String {
 }
 
 /// Returns the name of the empty file that each pass over a log dir renews.
-pub(super) fn stamp_name(log_dir: &Path) -> Option<String> {
+pub(super) fn pass_stamp_name(log_dir: &Path) -> Option<String> {
     FileVersion::of(log_dir).map(|version| format!("{}-{}.pass", version.device, version.inode))
 }
 
 /// The folders in which `prescan` may have saved the scans of one log dir.
 #[derive(Debug)]
-pub(crate) struct SavedFolders {
-    saved: Vec<ScanFolder>,
-    /// The folders of the log dir's owner, if that is another user. Their stored scans are never used, only corrected.
-    pub(super) peers: Vec<ScanFolder>,
+pub(crate) struct PrescanFolders {
+    folders: Vec<ScanFolder>,
+    /// The folders with the stored scans and doubt notes of the log dir's owner, if that is another user. Those scans
+    /// are never used, but are deleted if they prove wrong.
+    pub(super) owner_folders: Vec<ScanFolder>,
     /// Whether a folder of `prescan` exists that cannot be opened or trusted.
     has_untrusted: bool,
 }
 
-impl SavedFolders {
+impl PrescanFolders {
     pub(crate) fn find(state_dir: &Path, log_dir: &Path) -> Self {
         // The root of a volume may belong to root, but the broker writes the checkpoint.
         let owned = [log_dir.to_owned(), log_dir.join(RECOVERY_POINT_CHECKPOINT)];
         let owners = owned.iter().filter_map(|path| Some(RealStorage.stat(path).ok()?.uid));
         let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
-        let mut saved = Vec::new();
-        let mut peers = Vec::new();
+        let mut folders = Vec::new();
+        let mut owner_folders = Vec::new();
         let mut has_untrusted = false;
         let group = writing_group(log_dir);
         for user in users {
@@ -95,58 +96,67 @@ impl SavedFolders {
             let mut dirs = BTreeSet::from(SYSTEM_STATE_DIRS.map(PathBuf::from));
             dirs.insert(state_dir.to_owned());
             dirs.extend(account.map(|account| account.dir.join(STATE_DIR_IN_HOME)));
-            let open = |path: PathBuf| PrivateDir::of_user(&path, user, group).ok().map(|dir| ScanFolder { dir });
+            let open = |path: PathBuf| PrivateDir::open_owned_by(&path, user, group).ok().map(|dir| ScanFolder { dir });
             for path in dirs.iter().map(|dir| folder_path(dir, user)).filter(|path| path.symlink_metadata().is_ok()) {
                 let folder = open(path);
                 has_untrusted |= folder.is_none();
-                saved.extend(folder);
+                folders.extend(folder);
             }
             if user != geteuid().as_raw() {
-                peers.extend(dirs.iter().filter_map(|dir| open(ScanFolder::path_of(dir, user))));
+                owner_folders.extend(dirs.iter().filter_map(|dir| open(ScanFolder::path_of(dir, user))));
             }
         }
-        Self { saved, peers, has_untrusted }
+        Self { folders, owner_folders, has_untrusted }
     }
 
     /// Checks that a stored scan, which an earlier planning run wrote to `file`, may still be used: no doubt note is
     /// newer, and the saved scan of `prescan` from which it took its first bytes still covers them.
-    pub(super) fn uphold(&self, segment: &Path, version: FileVersion, file: &File, record: &ScanRecord<'_>) -> bool {
-        let skipped = record.checkpoints.first().map_or(0, |checkpoint| checkpoint.skipped);
-        let is_older = |doubt: i64| FileVersion::of_open(file).is_some_and(|record_file| doubt < record_file.mtime_ns);
-        doubted_at(&self.peers, version).is_none_or(is_older)
+    pub(super) fn still_trusts(
+        &self,
+        segment: &Path,
+        version: FileVersion,
+        file: &File,
+        record: &ScanRecord<'_>,
+    ) -> bool {
+        let skipped = record.checkpoints.first().map_or(0, |checkpoint| checkpoint.prescanned_bytes);
+        let is_older =
+            |doubt: i64| FileVersion::of_open_file(file).is_some_and(|record_file| doubt < record_file.mtime_ns);
+        newest_doubt_time(&self.owner_folders, version).is_none_or(is_older)
             && (skipped == 0 || self.covered_bytes(segment) >= skipped)
     }
 
     /// Checks whether nothing shows that `prescan` has run.
     pub(crate) fn is_empty(&self) -> bool {
-        self.saved.is_empty() && !self.has_untrusted
+        self.folders.is_empty() && !self.has_untrusted
     }
 
-    /// Estimates how much of a segment a recovery would skip. It reads a few bytes of the record and none of the segment.
+    /// Estimates how much of a segment a recovery would skip. It reads only a few bytes of the record.
     pub(crate) fn covered_bytes(&self, segment: &Path) -> u64 {
         let covered = |folder: &ScanFolder| {
             let version = FileVersion::of(segment)?;
-            let file = folder.dir.read(&saved_name(segment, version)).ok()?;
+            let file = folder.dir.open_read(&saved_name(segment, version)).ok()?;
             last_position(&file).filter(|position| *position <= version.len && !has_other_format(&file))
         };
-        self.saved.iter().filter_map(covered).max().unwrap_or(0)
+        self.folders.iter().filter_map(covered).max().unwrap_or(0)
     }
 
     /// Returns when `prescan` last saved the scans of a log dir.
     pub(crate) fn last_pass(&self, log_dir: &Path) -> Option<SystemTime> {
-        let time = |folder: &ScanFolder| folder.dir.read(&stamp_name(log_dir)?).ok()?.metadata().ok()?.modified().ok();
-        self.saved.iter().filter_map(time).max()
+        let time = |folder: &ScanFolder| {
+            folder.dir.open_read(&pass_stamp_name(log_dir)?).ok()?.metadata().ok()?.modified().ok()
+        };
+        self.folders.iter().filter_map(time).max()
     }
 
     /// Checks whether the host has restarted, or the volume was mounted again, since the broker last ran.
     pub(crate) fn show_lost_cache(&self, log_dir: &Path) -> bool {
-        self.saved.iter().any(|folder| has_lost_cache(folder, log_dir) == Some(true))
+        self.folders.iter().any(|folder| has_lost_cache(folder, log_dir) == Some(true))
     }
 
     /// Returns the longest saved scan that is proved for this version of a segment. A record must come from this user
     /// or the segment's owner, no full read may have contradicted it, and the segment must still begin with its
     /// batches.
-    pub(super) fn proved(
+    pub(super) fn proved_prefix(
         &self,
         segment: &Path,
         version: FileVersion,
@@ -157,44 +167,47 @@ impl SavedFolders {
         use UnusedReason as Reason;
         let dir = segment.parent().unwrap_or(segment);
         let prove = |folder: &ScanFolder| {
-            let file = folder.dir.read(&saved_name(segment, version)).map_err(|error| match error.kind() {
+            let file = folder.dir.open_read(&saved_name(segment, version)).map_err(|error| match error.kind() {
                 io::ErrorKind::NotFound => Reason::NotSaved,
                 _ => Reason::Untrusted,
             })?;
             let author = file.metadata().or(Err(Reason::Untrusted))?.uid();
-            let place = SegmentPlace {
+            let place = SegmentToProve {
                 path: segment.to_owned(),
                 base_offset: request.base_offset,
                 limits: request.limits,
                 mount: crc32c(mount.as_bytes()),
                 snapshots: PartitionNames::read(dir).or(Err(Reason::DiskError))?.snapshots_in(dir, request.base_offset),
+                // The high watermark matters only when a scan is saved.
                 high_watermark: Offset::ZERO,
                 logged_truncations: logged_truncations.to_vec(),
             };
             let open = OpenSegment::open(&place).or(Err(Reason::DiskError))?.ok_or(Reason::Unsupported)?;
-            // The other user has corrected its own records, but could not correct this user's.
-            if author == geteuid().as_raw() && doubted_at(&self.peers, version).is_some() {
+            // A doubt note disproves only this user's records. Its writer has deleted its own wrong ones.
+            if author == geteuid().as_raw() && newest_doubt_time(&self.owner_folders, version).is_some() {
                 return Err(Reason::Disproved);
             } else if ![open.opened.owner, geteuid().as_raw()].contains(&author) {
                 return Err(Reason::Untrusted);
             }
             let bytes = read_record(&file).unwrap_or_default();
             let malformed = || if has_other_format(&file) { Reason::OtherFormat } else { Reason::Corrupt };
-            let prefix = open.claimed_by(&ScanRecord::decode(&bytes).ok_or_else(malformed)?)?;
+            let prefix = open.claimed_prefix(&ScanRecord::decode(&bytes).ok_or_else(malformed)?)?;
             let holds = open.opened.version == version && open.begins_with(&prefix).or(Err(Reason::DiskError))?;
             holds.then_some(prefix).ok_or(Reason::SegmentChanged)
         };
+        // If no record holds, the reason that comes first in `UnusedReason` is reported.
         let mut reason = if self.has_untrusted { Reason::Untrusted } else { Reason::NotSaved };
-        let proved = self.saved.iter().filter_map(|folder| prove(folder).map_err(|own| reason = reason.min(own)).ok());
+        let results = self.folders.iter().map(prove);
+        let proved = results.filter_map(|result| result.map_err(|cause| reason = reason.min(cause)).ok());
         proved.max_by_key(|prefix| prefix.position).ok_or(reason)
     }
 
     /// Deletes the records of a segment that a full read contradicts.
-    pub(super) fn compare(&self, segment: &Path, version: FileVersion, scan: &SegmentScan) {
-        let saved = changeable(&self.saved).map(|folder| (folder, saved_name(segment, version)));
-        let stored = changeable(&self.peers).map(|folder| (folder, record_name(version)));
+    pub(super) fn remove_contradicted(&self, segment: &Path, version: FileVersion, scan: &SegmentScan) {
+        let saved = unless_read_only(&self.folders).map(|folder| (folder, saved_name(segment, version)));
+        let stored = unless_read_only(&self.owner_folders).map(|folder| (folder, record_name(version)));
         for (folder, name) in saved.chain(stored) {
-            let position = folder.dir.read(&name).ok().as_ref().and_then(last_position);
+            let position = folder.dir.open_read(&name).ok().as_ref().and_then(last_position);
             if !position.is_some_and(|position| scan.is_regular_up_to(position)) {
                 folder.remove(&name);
             }
@@ -204,30 +217,30 @@ impl SavedFolders {
     /// Deletes the records of a log dir whose disk is in doubt.
     pub(super) fn discard(state_dir: &Path, log_dir: &LogDirPlan) {
         let found = Self::find(state_dir, &log_dir.path);
-        changeable(&found.peers).for_each(ScanFolder::clear);
-        for folder in changeable(&found.saved) {
+        unless_read_only(&found.owner_folders).for_each(ScanFolder::clear);
+        for folder in unless_read_only(&found.folders) {
             let planned = log_dir.partitions.iter().map(|log| PathBuf::from(&log.dir_name));
             remove_log_dir(folder, &log_dir.path, planned);
         }
     }
 }
 
-fn changeable(folders: &[ScanFolder]) -> impl Iterator<Item = &ScanFolder> {
-    let folders = if changes_forbidden().is_none() { folders } else { &[] };
+fn unless_read_only(folders: &[ScanFolder]) -> impl Iterator<Item = &ScanFolder> {
+    let folders = if read_only_reason().is_none() { folders } else { &[] };
     folders.iter()
 }
 
-/// Deletes the records of a log dir's partitions, and of the `known` ones, which a failed disk may no longer list.
-pub(super) fn remove_log_dir(folder: &ScanFolder, log_dir: &Path, known: impl Iterator<Item = PathBuf>) {
+/// Deletes the records of a log dir's partitions, and of `known_dirs`, which a failed disk may no longer list.
+pub(super) fn remove_log_dir(folder: &ScanFolder, log_dir: &Path, known_dirs: impl Iterator<Item = PathBuf>) {
     let listed = RealStorage.list(log_dir).unwrap_or_default();
-    let dirs = listed.into_iter().map(|file| PathBuf::from(file.name)).chain(known);
+    let dirs = listed.into_iter().map(|file| PathBuf::from(file.name)).chain(known_dirs);
     let keys: HashSet<_> = dirs.map(|dir| partition_key(&dir)).collect();
     for (name, _) in folder.records() {
         if name.split_once('-').is_some_and(|(key, _)| keys.contains(key)) {
             folder.remove(&name);
         }
     }
-    if let Some(stamp) = stamp_name(log_dir) {
+    if let Some(stamp) = pass_stamp_name(log_dir) {
         folder.remove(&stamp);
     }
 }
@@ -236,17 +249,20 @@ fn doubt_note_name(version: FileVersion) -> String {
     format!("{}-{}-{}.doubt{SUFFIX}", version.device, version.inode, version.changed_ns)
 }
 
-/// Notes that a full read has found this version of a segment irregular.
+/// Leaves a doubt note for this version of a segment. Root needs none, because it can delete every record.
 pub(super) fn note_doubt(state_dir: &Path, version: FileVersion) -> Option<()> {
-    let folder = (!geteuid().is_root()).then(|| ScanFolder::create(state_dir))??;
+    if geteuid().is_root() {
+        return None;
+    }
+    let folder = ScanFolder::create(state_dir)?;
     let name = doubt_note_name(version);
     folder.remove(&name);
     folder.dir.create(&name).ok().map(drop)
 }
 
 /// Returns when another user last found this version of a segment irregular, in nanoseconds since 1970.
-fn doubted_at(peers: &[ScanFolder], version: FileVersion) -> Option<i64> {
-    let note = |peer: &ScanFolder| FileVersion::of_open(&peer.dir.read(&doubt_note_name(version)).ok()?);
+fn newest_doubt_time(peers: &[ScanFolder], version: FileVersion) -> Option<i64> {
+    let note = |peer: &ScanFolder| FileVersion::of_open_file(&peer.dir.open_read(&doubt_note_name(version)).ok()?);
     peers.iter().filter_map(note).map(|note| note.mtime_ns).max()
 }
 
@@ -273,22 +289,24 @@ pub(super) fn note_boot(folder: &ScanFolder, log_dir: &Path) -> io::Result<()> {
     let Some(name) = boot_note_name(log_dir) else {
         return Ok(());
     };
-    let file = folder.dir.edit_or_replace(&name)?;
+    let file = folder.dir.open_or_replace(&name)?;
     file.write_all_at(format!("{:BOOT_NOTE_BYTES$}", cache_identity(log_dir)).as_bytes(), 0)
 }
 
 /// Checks whether the volume has lost its page cache since the broker last ran; `None` if that is unknown.
 pub(super) fn has_lost_cache(folder: &ScanFolder, log_dir: &Path) -> Option<bool> {
-    let mut file = folder.dir.read(&boot_note_name(log_dir)?).ok()?;
-    let noted_at = FileVersion::of_open(&file)?.mtime_ns;
-    let ran_at = broker_ran_at(log_dir).filter(|time| time.saturating_sub(noted_at) < MAX_GAP_NS)?;
+    let mut file = folder.dir.open_read(&boot_note_name(log_dir)?).ok()?;
+    let noted_at = FileVersion::of_open_file(&file)?.mtime_ns;
+    let ran_at = broker_ran_at(log_dir).filter(|time| time.saturating_sub(noted_at) < MAX_NOTE_AGE_NS)?;
     let mut note = [0; BOOT_NOTE_BYTES];
     file.read_exact(&mut note).ok()?;
-    let now = cache_identity(log_dir);
-    let mut words = str::from_utf8(&note).ok()?.split_whitespace().zip(now.split_whitespace());
+    // The first word of an identity names the boot, and the others name the mount.
+    let identity = cache_identity(log_dir);
+    let mut words = str::from_utf8(&note).ok()?.split_whitespace().zip(identity.split_whitespace());
     let (noted_boot, boot) = words.next()?;
     if noted_boot == boot {
-        return Some(words.any(|(then, now)| then != now));
+        return Some(words.any(|(noted, current)| noted != current));
     }
+    // The host has rebooted since the note. That lost the broker's writes only if the broker has not run since.
     Some(ran_at < booted_at()?)
 }

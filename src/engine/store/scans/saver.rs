@@ -2,8 +2,10 @@
 //! crash can skip them. Each *pass* reads the partitions, syncs their volume, and only then *commits*: it appends the
 //! scanner's progress to each segment's *record* file.
 //!
-//! Each unflushed segment is a [`FollowedSegment`] with a record of its own. A pass scans the batches that the running
-//! broker has appended to it.
+//! Each unflushed segment is a `FollowedSegment` with a record of its own, which consists of checksummed *frames*. A
+//! *checkpoint* is a frame that saves the scanner's progress. The batches scanned so far are the segment's *prefix*. It
+//! is *proved* if the segment still begins with them, and the scan then continues after it. A file's *version* is its
+//! inode, length and times.
 
 use std::cell::Cell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -14,11 +16,11 @@ use std::sync::atomic::AtomicU64;
 
 use nix::sys::resource::{UsageWho, getrusage};
 
-use super::folder::{ScanFolder, allocated, limit};
-use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
+use super::folder::{ScanFolder, disk_bytes, space_limit};
+use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentToProve};
 use super::record::{MAX_RECORD_BYTES, PrefixEvidence, RecordEnd, ScanCheckpoint, ScanRecord, read_record};
 use super::saved::{
-    broker_ran_at, folder_path, has_lost_cache, note_boot, remove_log_dir, saved_name, stamp_name, writing_group,
+    broker_ran_at, folder_path, has_lost_cache, note_boot, pass_stamp_name, remove_log_dir, saved_name, writing_group,
 };
 use crate::disk::{
     DiskAction, DiskError, FileVersion, PAGE_BYTES, PrivateDir, ReadOptions, ReadRateLimiter, SegmentBytes,
@@ -31,18 +33,19 @@ use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::log::{Feed, SavedMark, SegmentLimits, SegmentParser as _, SegmentScanner};
 use crate::terms::Offset;
 
-/// With less space than this fraction of a segment, its scan would probably not fit and is not begun.
+/// A segment is scanned only if the space left for records exceeds its size divided by this, so that its record is
+/// likely to fit.
 const SPACE_RATIO: u64 = 200;
 
-/// A record is merged into one checkpoint once it exceeds this fraction of its batches, and has doubled since the last merge.
+/// A record is merged into one checkpoint once it exceeds the size of the scanned batches divided by this.
 const MERGE_RATIO: u64 = 300;
 /// The name of a merged record while it is written.
 const MERGED_NAME: &str = "merged.scan";
 
-/// A write or a truncation can overtake one read, but not two that are a pass apart.
+/// A batch is corrupt once this many passes find it invalid. One read alone may have raced with the broker's write.
 const READS_TO_CONFIRM: u8 = 2;
 
-/// A longer read leaves the page cache as it was. For a shorter one, finding that out costs more than it saves.
+/// A read of more bytes leaves the page cache as it was. For a shorter read, that costs more than it saves.
 const LONG_READ_BYTES: u64 = 32 << 20;
 
 /// How far after an invalid batch a valid one is searched.
@@ -50,10 +53,10 @@ const SEARCH_BYTES: u64 = 4 << 20;
 
 /// The only writer of one user's saved scans in a state dir.
 #[derive(Debug)]
-pub(crate) struct SavedScans {
+pub(crate) struct PrescanWriter {
     state_dir: PathBuf,
     folder: ScanFolder,
-    /// The group that can write all log dirs.
+    /// The group that can write all log dirs. It gains nothing by forging a scan, so it may write the folder too.
     group: Option<u32>,
     /// The segments by the names of their records.
     segments: HashMap<String, FollowedSegment>,
@@ -64,19 +67,19 @@ pub(crate) struct SavedScans {
     /// The space of each record that was found at the start, and whose segment no pass has seen yet.
     unclaimed: HashMap<String, u64>,
     /// The bytes by which the records may still grow.
-    space: u64,
+    space_left: u64,
     /// The log dirs in which a segment was left out for lack of space.
-    lacks_space: HashSet<PathBuf>,
+    dirs_lacking_space: HashSet<PathBuf>,
     pending_bytes: u64,
-    /// When the broker had last used each log dir, as of its first commit.
+    /// When the broker had last run in each log dir, as seen at this process's first commit. A change shows a new run.
     first_ran_at: HashMap<PathBuf, Option<i64>>,
 }
 
-impl SavedScans {
+impl PrescanWriter {
     /// Opens or creates the folder. Fails with `WouldBlock` if another process is writing to it.
     pub(crate) fn create(state_dir: &Path, log_dirs: &[PathBuf]) -> io::Result<Self> {
         let groups = log_dirs.iter().map(|dir| writing_group(dir));
-        let group = groups.reduce(|all, group| if all == group { all } else { None }).flatten();
+        let group = groups.reduce(|common, group| if common == group { common } else { None }).flatten();
         let mut scans = Self {
             state_dir: state_dir.to_owned(),
             folder: locked_folder(state_dir, group)?,
@@ -85,33 +88,33 @@ impl SavedScans {
             visited: HashSet::new(),
             mounts: HashMap::new(),
             unclaimed: HashMap::new(),
-            space: 0,
-            lacks_space: HashSet::new(),
+            space_left: 0,
+            dirs_lacking_space: HashSet::new(),
             pending_bytes: 0,
             first_ran_at: HashMap::new(),
         };
-        scans.unclaimed = scans.folder.records().map(|(name, stat)| (name, allocated(stat.len()))).collect();
+        scans.unclaimed = scans.folder.records().map(|(name, stat)| (name, disk_bytes(stat.len()))).collect();
         scans.measure_space();
         Ok(scans)
     }
 
     fn measure_space(&mut self) {
         let used = self.folder.used_bytes();
-        self.space = limit(&self.state_dir, used).saturating_sub(used);
+        self.space_left = space_limit(&self.state_dir, used).saturating_sub(used);
     }
 
     /// Checks whether a recovery would trust a saved scan on the file system of a log dir.
     pub(crate) fn supports(&mut self, log_dir: &Path) -> bool {
-        self.mount(log_dir).is_some()
+        self.mount_checksum(log_dir).is_some()
     }
 
-    fn mount(&mut self, log_dir: &Path) -> Option<u32> {
+    fn mount_checksum(&mut self, log_dir: &Path) -> Option<u32> {
         let identify = || mount_identity(log_dir).map(|identity| crc32c(identity.as_bytes()));
         *self.mounts.entry(log_dir.to_owned()).or_insert_with(identify)
     }
 
-    /// Scans what is new in the unflushed segments of a partition, and returns its size. Nothing is saved yet.
-    pub(crate) fn read(
+    /// Scans the new batches in the unflushed segments of a partition, and returns their bytes. Nothing is saved yet.
+    pub(crate) fn scan_partition(
         &mut self,
         dir: &Path,
         recovery_point: Offset,
@@ -124,14 +127,14 @@ impl SavedScans {
             names => names.map_err(DiskError::of(DiskAction::List, dir))?,
         };
         let log_dir = dir.parent().unwrap_or(dir);
-        let mount = self.mount(log_dir);
+        let mount = self.mount_checksum(log_dir);
         let device = |path: &Path| FileVersion::of(path).map(|version| version.device);
         let is_savable = mount.is_some() && device(dir) == device(log_dir);
-        let read_limits = ReadLimits { rate_limit, charged: Cell::new(disk_read_bytes()) };
-        let flushed = names.segments.partition_point(|base| *base <= recovery_point).saturating_sub(1);
-        let mut scanned = 0;
-        for &base_offset in names.segments.iter().skip(flushed) {
-            let place = SegmentPlace {
+        let throttle = DiskReadThrottle { rate_limit, charged_bytes: Cell::new(disk_read_bytes()) };
+        let flushed_count = names.segments.partition_point(|base| *base <= recovery_point).saturating_sub(1);
+        let mut scanned_bytes = 0;
+        for &base_offset in names.segments.iter().skip(flushed_count) {
+            let place = SegmentToProve {
                 path: dir.join(segment_file_name(base_offset, FileKind::Log)),
                 base_offset,
                 limits,
@@ -142,19 +145,19 @@ impl SavedScans {
             };
             // A link can lead to a volume that the pass does not sync.
             let is_savable = is_savable && !place.path.is_symlink();
-            match self.read_segment(&place, is_savable, &read_limits) {
+            match self.read_segment(&place, is_savable, &throttle) {
                 Err(error) if error.is_not_found() => {}
-                read => scanned += read?,
+                read => scanned_bytes += read?,
             }
         }
-        Ok(scanned)
+        Ok(scanned_bytes)
     }
 
     fn read_segment(
         &mut self,
-        place: &SegmentPlace,
+        place: &SegmentToProve,
         is_savable: bool,
-        limits: &ReadLimits<'_>,
+        throttle: &DiskReadThrottle<'_>,
     ) -> Result<u64, DiskError> {
         let Some(version) = FileVersion::of(&place.path).filter(|version| version.len > 0) else {
             return Ok(0);
@@ -164,17 +167,17 @@ impl SavedScans {
         let unclaimed = self.unclaimed.remove(&name).unwrap_or(0);
         let follow = |name: &String| FollowedSegment::new(name.clone(), place.clone());
         let segment = self.segments.entry(name).or_insert_with_key(follow);
-        let has_space = self.space > allocated(version.len / SPACE_RATIO + 1).max(segment.needed_space);
-        let space = if has_space && is_savable { self.space } else { 0 };
-        let used = segment.record_bytes() + unclaimed;
-        let pending = segment.pending.len() as u64;
-        let scanned = segment.read(&self.folder, place, version, space, limits);
+        let has_space = self.space_left > disk_bytes(version.len / SPACE_RATIO + 1).max(segment.needed_space);
+        let space = if has_space && is_savable { self.space_left } else { 0 };
+        let record_bytes_before = segment.record_bytes() + unclaimed;
+        let pending_before = segment.pending.len() as u64;
+        let scanned_bytes = segment.read(&self.folder, place, version, space, throttle);
         if !has_space && segment.unscanned_bytes() > 0 {
-            self.lacks_space.extend(place.path.ancestors().nth(2).map(Path::to_owned));
+            self.dirs_lacking_space.extend(place.path.ancestors().nth(2).map(Path::to_owned));
         }
-        self.space = (self.space + used).saturating_sub(segment.record_bytes());
-        self.pending_bytes = (self.pending_bytes + segment.pending.len() as u64).saturating_sub(pending);
-        scanned
+        self.space_left = (self.space_left + record_bytes_before).saturating_sub(segment.record_bytes());
+        self.pending_bytes = (self.pending_bytes + segment.pending.len() as u64).saturating_sub(pending_before);
+        scanned_bytes
     }
 
     /// Returns the size of what waits in memory for [`Self::commit`].
@@ -186,7 +189,8 @@ impl SavedScans {
         self.pending_bytes = self.segments.values().map(|segment| segment.pending.len() as u64).sum();
     }
 
-    /// Saves what was read of a log dir, whose volume must have been synced since. Fails with `StorageFull` at the cap.
+    /// Saves what was read of a log dir, whose volume must have been synced since. Fails with `StorageFull` if a
+    /// segment was left out for lack of space.
     pub(crate) fn commit(&mut self, log_dir: &Path) -> io::Result<()> {
         let mut result = Ok(());
         for segment in self.segments.values_mut().filter(|segment| is_in(segment, log_dir)) {
@@ -194,23 +198,26 @@ impl SavedScans {
         }
         self.count_pending();
         result?;
-        // The note of an earlier boot stays until the broker runs again.
+        // The folder notes the current boot, so that a recovery can detect a reboot that lost the page cache. A note
+        // that shows such a loss is kept until the broker has run again.
         let ran_at = broker_ran_at(log_dir);
         let has_run = *self.first_ran_at.entry(log_dir.to_owned()).or_insert(ran_at) != ran_at;
         if has_run || has_lost_cache(&self.folder, log_dir) != Some(true) {
             note_boot(&self.folder, log_dir)?;
         }
-        if self.lacks_space.remove(log_dir) {
+        if self.dirs_lacking_space.remove(log_dir) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        match stamp_name(log_dir) {
-            Some(name) => self.folder.dir.edit_or_replace(&name)?.set_len(0),
+        // The mtime of this empty file shows when the log dir's scans were last saved.
+        match pass_stamp_name(log_dir) {
+            Some(name) => self.folder.dir.open_or_replace(&name)?.set_len(0),
             None => Ok(()),
         }
     }
 
     /// Returns the unflushed bytes of a log dir that this pass has seen and no scan covers.
     pub(crate) fn unscanned_bytes(&self, log_dir: &Path) -> u64 {
+        // Between two passes `visited` is empty, and all segments count.
         let is_current = |name: &String| self.visited.is_empty() || self.visited.contains(name);
         let current = self.segments.iter().filter(|(name, segment)| is_current(name) && is_in(segment, log_dir));
         current.map(|(_, segment)| segment.unscanned_bytes()).sum()
@@ -227,7 +234,6 @@ impl SavedScans {
         (!self.folder.dir.is_private()).then(|| folder_path(&self.state_dir, nix::unistd::geteuid().as_raw()))
     }
 
-    /// Deletes the scans of a log dir.
     pub(crate) fn discard(&mut self, log_dir: &Path) {
         let followed = self.segments.extract_if(|_, segment| is_in(segment, log_dir));
         let dirs = followed.filter_map(|(_, segment)| segment.place.path.parent().map(Path::to_owned));
@@ -263,7 +269,7 @@ impl SavedScans {
 fn locked_folder(state_dir: &Path, group: Option<u32>) -> io::Result<ScanFolder> {
     let path = folder_path(state_dir, nix::unistd::geteuid().as_raw());
     files::create_dir_all(&path, 0o700)?;
-    let dir = PrivateDir::of_user(&path, nix::unistd::geteuid().as_raw(), group)?;
+    let dir = PrivateDir::open_owned_by(&path, nix::unistd::geteuid().as_raw(), group)?;
     dir.try_lock()?;
     Ok(ScanFolder { dir })
 }
@@ -276,7 +282,8 @@ fn is_in(segment: &FollowedSegment, log_dir: &Path) -> bool {
 #[derive(Debug, Default)]
 struct FollowedSegment {
     name: String,
-    place: SegmentPlace,
+    place: SegmentToProve,
+    /// What must stay the same for the record to be valid, such as the file's identity and the index settings.
     conditions: String,
     /// What was read, including `pending`.
     prefix: Option<ScannedPrefix>,
@@ -286,13 +293,13 @@ struct FollowedSegment {
     pending: Vec<u8>,
     /// The end of the record, including `pending`.
     end: RecordEnd,
-    /// The record's file as this process left it.
-    written: Option<FileVersion>,
+    /// The version of the record's file as this process left it.
+    expected_record: Option<FileVersion>,
+    /// The length of the record after its last merge. It must double before the next one.
     merged_len: u64,
     /// The version of the segment in which there is nothing more to read.
-    finished: Option<FileVersion>,
-    /// The version that the last read saw.
-    seen: Option<FileVersion>,
+    finished_version: Option<FileVersion>,
+    last_read_version: Option<FileVersion>,
     /// Whether the record cannot be extended any further.
     is_stuck: bool,
     /// How many reads in a row have stopped at the same invalid batch.
@@ -304,7 +311,7 @@ struct FollowedSegment {
 }
 
 impl FollowedSegment {
-    fn new(name: String, place: SegmentPlace) -> Self {
+    fn new(name: String, place: SegmentToProve) -> Self {
         Self { name, place, ..Self::default() }
     }
 
@@ -322,7 +329,7 @@ impl FollowedSegment {
 
     /// Returns the space that the record takes once it is committed.
     fn record_bytes(&self) -> u64 {
-        allocated(self.end.len)
+        disk_bytes(self.end.len)
     }
 
     /// Forgets all that is in memory, so that the next read starts from the record.
@@ -331,39 +338,38 @@ impl FollowedSegment {
     }
 
     fn record_version(&self, folder: &ScanFolder) -> Option<FileVersion> {
-        FileVersion::of_open(&folder.dir.read(&self.name).ok()?)
+        FileVersion::of_open_file(&folder.dir.open_read(&self.name).ok()?)
     }
 
     fn load(&mut self, folder: &ScanFolder, segment: &OpenSegment<'_>) -> Option<()> {
-        let file = folder.dir.edit(&self.name).ok()?;
+        let file = folder.dir.open_read_write(&self.name).ok()?;
         let bytes = read_record(&file)?;
         let record = ScanRecord::decode(&bytes)?;
-        let mut prefix = segment.claimed_by(&record).ok().filter(|prefix| prefix.scanner.has_producers())?;
-        prefix.scanner = prefix.scanner.continued(prefix.position)?;
+        let mut prefix = segment.claimed_prefix(&record).ok().filter(|prefix| prefix.scanner.has_producers())?;
+        prefix.scanner = prefix.scanner.continuation(prefix.position)?;
         if record.end.len < bytes.len() as u64 {
             file.set_len(record.end.len).ok()?;
         }
-        (self.prefix, self.end) = (Some(prefix), record.end);
-        self.loaded_bytes = self.position();
-        self.written = FileVersion::of_open(&file);
+        self.loaded_bytes = prefix.position;
+        self.prefix = Some(prefix);
+        self.end = record.end;
+        self.expected_record = FileVersion::of_open_file(&file);
         Some(())
     }
 
-    /// Checks that the segment still begins with the batches that were read before, and starts over if it does not.
-    /// Then scans the new batches, if the record's growth fits into `space` bytes. Returns the bytes of the new
-    /// batches.
+    /// Scans the new batches, if the record's growth fits into `space` bytes. Returns the bytes of those batches.
     fn read(
         &mut self,
         folder: &ScanFolder,
-        place: &SegmentPlace,
+        place: &SegmentToProve,
         version: FileVersion,
         space: u64,
-        limits: &ReadLimits<'_>,
+        throttle: &DiskReadThrottle<'_>,
     ) -> Result<u64, DiskError> {
-        // Start over if another process has changed the record. A check that finds damage deletes it.
-        if self.written != self.record_version(folder) {
+        // Start over if another process has changed the record. For example, a check that finds damage deletes it.
+        if self.expected_record != self.record_version(folder) {
             self.unload();
-        } else if self.finished == Some(version) && self.place == *place {
+        } else if self.finished_version == Some(version) && self.place == *place {
             return Ok(0);
         }
         self.place.clone_from(place);
@@ -378,61 +384,66 @@ impl FollowedSegment {
         if !has_inner_hole {
             self.data_len = segment.data_len;
         }
-        let is_known = self.conditions == segment.conditions || {
-            self.unload();
-            self.load(folder, &segment).is_some()
-        };
-        let is_proved = self.prefix.as_ref().map_or(Ok(is_known), |prefix| segment.begins_with(prefix));
-        if !is_proved.map_err(failed())? {
-            self.delete(folder);
-        }
-        self.conditions.clone_from(&segment.conditions);
+        self.delete_unless_proved(folder, &segment).map_err(failed())?;
         if self.is_stuck || space == 0 {
             return Ok(0);
         }
         let from = self.position();
         let version = segment.opened.version;
-        let growth = read_growth(segment, self.prefix.as_ref(), limits)?;
-        let is_invalid = matches!(growth, ScannedGrowth::Invalid | ScannedGrowth::Unsupported { is_corrupt: true });
-        self.invalid_reads = if is_invalid { self.invalid_reads.saturating_add(1) } else { 0 };
-        if is_invalid && !self.is_corrupt() {
-            return Ok(0);
-        }
-        // A wrong record can make a valid batch look invalid, so only a scan from the start reports corruption.
-        if is_invalid && self.loaded_bytes > 0 {
-            self.delete(folder);
-            return Ok(0);
-        }
-        let is_preallocated = match growth {
-            ScannedGrowth::Batches(prefix) => {
-                let is_preallocated = prefix.scanner.has_met_zeros();
-                if self.extend(*prefix, space).is_none() {
-                    return Ok(0);
-                }
-                is_preallocated
-            }
-            ScannedGrowth::Nothing { is_preallocated } => is_preallocated,
-            ScannedGrowth::Invalid => false,
-            ScannedGrowth::Unsupported { .. } => {
-                self.is_stuck = true;
-                false
-            }
-            ScannedGrowth::Truncated => {
-                self.delete(folder);
-                return Ok(0);
-            }
+        let growth = read_growth(segment, self.prefix.as_ref(), throttle)?;
+        let is_preallocated = match &growth {
+            ScannedGrowth::Batches(prefix) => prefix.scanner.has_met_zeros(),
+            ScannedGrowth::Nothing { is_preallocated } => *is_preallocated,
+            _ => false,
         };
+        if !self.accept_growth(folder, growth, space) {
+            return Ok(0);
+        }
         // A hole can begin so soon after the last batch that the zeros before it are no whole header.
-        if is_preallocated && !has_inner_hole
-            || self.data_len < version.len && self.unscanned_bytes() <= HEADER_UP_TO_MAGIC as u64
-        {
+        let ends_at_hole = self.data_len < version.len && self.unscanned_bytes() <= HEADER_UP_TO_MAGIC as u64;
+        if is_preallocated && !has_inner_hole || ends_at_hole {
             self.data_len = self.position();
         }
         // An unread rest counts as finished only once two reads have seen the same version, because a write into
         // preallocated space can keep the version that a read has just seen.
-        let is_settled = self.seen.replace(version) == Some(version) && !limits.rate_limit.is_stopped();
-        self.finished = (is_settled || self.position() == version.len).then_some(version);
+        let is_settled = self.last_read_version.replace(version) == Some(version) && !throttle.rate_limit.is_stopped();
+        self.finished_version = (is_settled || self.position() == version.len).then_some(version);
         Ok(self.position() - from)
+    }
+
+    /// Loads the record if needed, and starts over unless the segment still begins with the batches that were read.
+    fn delete_unless_proved(&mut self, folder: &ScanFolder, segment: &OpenSegment<'_>) -> io::Result<()> {
+        let has_same_conditions = self.conditions == segment.conditions;
+        if !has_same_conditions {
+            self.unload();
+            self.load(folder, segment);
+        }
+        let is_proved = self.prefix.as_ref().map_or(Ok(has_same_conditions), |prefix| segment.begins_with(prefix))?;
+        if !is_proved {
+            self.delete(folder);
+        }
+        self.conditions.clone_from(&segment.conditions);
+        Ok(())
+    }
+
+    /// Updates the state with the result of a read. Returns `false` if the result is dropped, so that the next pass
+    /// reads the segment again.
+    fn accept_growth(&mut self, folder: &ScanFolder, growth: ScannedGrowth, space: u64) -> bool {
+        let is_invalid = matches!(growth, ScannedGrowth::Invalid | ScannedGrowth::Unsupported { is_corrupt: true });
+        self.invalid_reads = if is_invalid { self.invalid_reads.saturating_add(1) } else { 0 };
+        if is_invalid && !self.is_corrupt() {
+            return false;
+        }
+        // A wrong record can make a valid batch look invalid, so only a scan from the start reports corruption.
+        if is_invalid && self.loaded_bytes > 0 || matches!(growth, ScannedGrowth::Truncated) {
+            self.delete(folder);
+            return false;
+        }
+        self.is_stuck |= matches!(growth, ScannedGrowth::Unsupported { .. });
+        match growth {
+            ScannedGrowth::Batches(prefix) => self.queue_checkpoint(*prefix, space).is_some(),
+            _ => true,
+        }
     }
 
     fn delete(&mut self, folder: &ScanFolder) {
@@ -441,34 +452,33 @@ impl FollowedSegment {
     }
 
     /// Returns the frames that add what `scanner` holds to a record, and moves `end` past them.
-    fn frames(&self, end: &mut RecordEnd, prefix: &ScannedPrefix, scanner: &SegmentScanner) -> Vec<u8> {
-        let mut frames = match end.len {
-            0 => end.head(&self.conditions, &self.place.path),
-            _ => Vec::new(),
-        };
-        frames.extend(end.checkpoint(&ScanCheckpoint {
+    fn encode_frames(&self, end: &mut RecordEnd, prefix: &ScannedPrefix, scanner: &SegmentScanner) -> Vec<u8> {
+        let mut frames = if end.len == 0 { end.encode_head(&self.conditions, &self.place.path) } else { Vec::new() };
+        frames.extend(end.encode_checkpoint(&ScanCheckpoint {
             version: prefix.version,
             position: prefix.position,
             nanos: 0,
-            skipped: 0,
+            prescanned_bytes: 0,
             evidence: &prefix.evidence.encode(),
             increment: &scanner.increment_since(&SavedMark::default()),
         }));
         frames
     }
 
-    fn extend(&mut self, mut prefix: ScannedPrefix, space: u64) -> Option<()> {
+    /// Adds a checkpoint for `prefix` to the pending frames; `None` if the record cannot grow by that much.
+    fn queue_checkpoint(&mut self, mut prefix: ScannedPrefix, space: u64) -> Option<()> {
         let mut end = self.end;
-        let frames = self.frames(&mut end, &prefix, &prefix.scanner);
-        prefix.scanner = prefix.scanner.continued(prefix.position)?;
-        let needed = allocated(end.len) - self.record_bytes();
+        let frames = self.encode_frames(&mut end, &prefix, &prefix.scanner);
+        prefix.scanner = prefix.scanner.continuation(prefix.position)?;
+        let needed = disk_bytes(end.len) - self.record_bytes();
         self.needed_space = if needed > space { needed } else { 0 };
         self.is_stuck = end.len > MAX_RECORD_BYTES;
         if self.is_stuck || needed > space {
             return None;
         }
         self.pending.extend(frames);
-        (self.prefix, self.end) = (Some(prefix), end);
+        self.prefix = Some(prefix);
+        self.end = end;
         Some(())
     }
 
@@ -479,15 +489,12 @@ impl FollowedSegment {
             return Ok(());
         }
         let was_synced = FileVersion::of(&self.place.path).is_some_and(|version| version.len >= self.position());
-        if !was_synced || self.written != self.record_version(folder) {
+        if !was_synced || self.expected_record != self.record_version(folder) {
             self.delete(folder);
             return Ok(());
         }
         let at = self.end.len - frames.len() as u64;
-        let file = match at {
-            0 => folder.dir.create(&self.name),
-            _ => folder.dir.edit(&self.name),
-        };
+        let file = if at == 0 { folder.dir.create(&self.name) } else { folder.dir.open_read_write(&self.name) };
         file.and_then(|file| file.write_all_at(&frames, at)).inspect_err(|_| self.unload())?;
         if at == 0 {
             self.merged_len = self.end.len;
@@ -495,19 +502,19 @@ impl FollowedSegment {
             self.end = self.merge(folder).unwrap_or(self.end);
             self.merged_len = self.end.len;
         }
-        self.written = self.record_version(folder);
+        self.expected_record = self.record_version(folder);
         Ok(())
     }
 
-    /// Replaces the record with one checkpoint. Those of a slow partition would otherwise outgrow its batches.
+    /// Replaces the record's checkpoints with one. In a slow partition, they would otherwise outgrow the batches.
     fn merge(&self, folder: &ScanFolder) -> Option<RecordEnd> {
         let prefix = self.prefix.as_ref()?;
-        let bytes = read_record(&folder.dir.read(&self.name).ok()?)?;
+        let bytes = read_record(&folder.dir.open_read(&self.name).ok()?)?;
         let record = ScanRecord::decode(&bytes).filter(|record| record.end.len == self.end.len)?;
         let scanner =
             record.resume(SegmentScanner::summarizing(self.place.base_offset, prefix.position, self.place.limits))?;
         let mut end = RecordEnd::default();
-        let frames = self.frames(&mut end, prefix, &scanner);
+        let frames = self.encode_frames(&mut end, prefix, &scanner);
         folder.remove(MERGED_NAME);
         folder.dir.create(MERGED_NAME).ok()?.write_all(&frames).ok()?;
         folder.dir.rename(MERGED_NAME, &self.name).ok()?;
@@ -515,21 +522,21 @@ impl FollowedSegment {
     }
 }
 
-/// The limits on a read while the broker is running.
-struct ReadLimits<'a> {
+/// Applies the rate limit only to the reads that reach the disk.
+struct DiskReadThrottle<'a> {
     rate_limit: &'a ReadRateLimiter,
-    charged: Cell<u64>,
+    charged_bytes: Cell<u64>,
 }
 
-impl ReadLimits<'_> {
-    /// Waits until the rate allows the reads that have missed the page cache.
+impl DiskReadThrottle<'_> {
+    /// Waits until the rate allows what the disks have read since the last call.
     fn wait(&self) {
         let total = disk_read_bytes();
-        self.rate_limit.acquire(total.saturating_sub(self.charged.replace(total)));
+        self.rate_limit.acquire(total.saturating_sub(self.charged_bytes.replace(total)));
     }
 }
 
-/// The result of [`read_growth`].
+/// What a read has found after the batches that were scanned before.
 enum ScannedGrowth {
     /// The scanner holds only what is new.
     Batches(Box<ScannedPrefix>),
@@ -545,38 +552,41 @@ enum ScannedGrowth {
 
 /// A batch's header and its place in the file.
 #[derive(Clone, Copy)]
-struct BatchAnchor {
+struct PlacedHeader {
     start: u64,
     end: u64,
     header: [u8; HEADER_LEN],
 }
 
-impl BatchAnchor {
+impl PlacedHeader {
     fn at(start: u64, bytes: &[u8]) -> Option<Self> {
         let size = BatchHeader::decode(bytes).filter(|header| header.magic == MAGIC)?.size();
         Some(Self { start, end: start + size, header: *bytes.first_chunk()? })
     }
 
-    fn ending(prefix: &ScannedPrefix) -> Option<Self> {
+    fn last_of(prefix: &ScannedPrefix) -> Option<Self> {
         let header = &prefix.evidence.last_header;
         Self::at(prefix.position.checked_sub(BatchHeader::decode(header)?.size())?, header)
     }
 }
 
 /// The last two batches that the scanner has begun. The newer one may be incomplete.
-struct BatchAnchors {
-    older: Option<BatchAnchor>,
-    newer: Option<BatchAnchor>,
+struct RecentBatches {
+    older: Option<PlacedHeader>,
+    newer: Option<PlacedHeader>,
 }
 
-impl BatchAnchors {
+impl RecentBatches {
     /// Notes the batches that start before `until` in a window that starts at `at`.
     fn advance(&mut self, window: &[u8], at: u64, until: u64) -> Option<()> {
-        while let Some(next) = Some(self.newer.map_or(0, |batch| batch.end)).filter(|start| *start < until) {
+        loop {
+            let next = self.newer.map_or(0, |batch| batch.end);
+            if next >= until {
+                return Some(());
+            }
             let bytes = window.get(usize::try_from(next.checked_sub(at)?).ok()?..)?;
-            self.older = self.newer.replace(BatchAnchor::at(next, bytes)?);
+            self.older = self.newer.replace(PlacedHeader::at(next, bytes)?);
         }
-        Some(())
     }
 }
 
@@ -590,13 +600,13 @@ fn disk_read_bytes() -> u64 {
 fn read_growth(
     segment: OpenSegment<'_>,
     prefix: Option<&ScannedPrefix>,
-    limits: &ReadLimits<'_>,
+    throttle: &DiskReadThrottle<'_>,
 ) -> Result<ScannedGrowth, DiskError> {
     let place = segment.place;
     let len = segment.data_len;
     let from = prefix.map_or(0, |prefix| prefix.position);
     let fresh = || Some(SegmentScanner::summarizing(place.base_offset, len, place.limits));
-    let Some(mut scanner) = prefix.map_or_else(fresh, |prefix| prefix.scanner.continued(len)) else {
+    let Some(mut scanner) = prefix.map_or_else(fresh, |prefix| prefix.scanner.continuation(len)) else {
         return Ok(ScannedGrowth::Truncated);
     };
     let options = ReadOptions {
@@ -606,28 +616,28 @@ fn read_growth(
     };
     let mut buffer = WindowBuffer::default();
     let mut bytes = SegmentBytes::new(segment.opened.file, &place.path, len, &mut buffer, options);
-    let mut anchors = BatchAnchors { older: None, newer: prefix.and_then(BatchAnchor::ending) };
+    let mut recent = RecentBatches { older: None, newer: prefix.and_then(PlacedHeader::last_of) };
     let mut needed = 0;
-    while !limits.rate_limit.is_stopped() {
+    while !throttle.rate_limit.is_stopped() {
         let at = scanner.position().0;
-        let before = anchors.newer;
+        let previous = recent.newer;
         let window = bytes.window(at, needed)?;
         let feed = scanner.feed(window);
-        let is_followed = anchors.advance(window, at, scanner.position().0).is_some();
-        // If the batch before a window is still there, the window does not continue another history of the log.
-        if let Some(before) = before {
+        let has_tracked_headers = recent.advance(window, at, scanner.position().0).is_some();
+        // If the last batch before this window has changed, the broker has truncated the log and written it again.
+        if let Some(previous) = previous {
             let mut header = [0; HEADER_LEN];
-            bytes.file().fill(&mut header, before.start).map_err(DiskError::of(DiskAction::Read, &place.path))?;
-            if header != before.header {
+            bytes.file().fill(&mut header, previous.start).map_err(DiskError::of(DiskAction::Read, &place.path))?;
+            if header != previous.header {
                 return Ok(ScannedGrowth::Truncated);
             }
         }
         if bytes.shrank() {
             return Ok(ScannedGrowth::Truncated);
-        } else if !is_followed {
+        } else if !has_tracked_headers {
             return Ok(ScannedGrowth::Unsupported { is_corrupt: false });
         }
-        limits.wait();
+        throttle.wait();
         match feed {
             Feed::More { needed: more } if scanner.tail_search().is_none() => needed = more,
             _ => break,
@@ -635,13 +645,13 @@ fn read_growth(
     }
     let position = scanner.resumable_position();
     if position == Some(from) {
-        if scanner.has_rejected_whole_batch(segment.opened.version.len) || finds_later_batch(&mut scanner, &mut bytes)?
-        {
+        let file_len = segment.opened.version.len;
+        if scanner.has_rejected_whole_batch(file_len) || finds_later_batch(&mut scanner, &mut bytes)? {
             return Ok(ScannedGrowth::Invalid);
         }
         return Ok(ScannedGrowth::Nothing { is_preallocated: scanner.has_met_zeros() });
     }
-    let mut begun = [anchors.newer, anchors.older].into_iter().flatten();
+    let mut begun = [recent.newer, recent.older].into_iter().flatten();
     let Some(last) = begun.find(|batch| Some(batch.end) == position) else {
         return Ok(ScannedGrowth::Unsupported { is_corrupt: position.is_none() });
     };
@@ -660,12 +670,12 @@ fn read_growth(
 
 /// Checks whether a valid batch follows the one at which the scan has stopped.
 fn finds_later_batch(scanner: &mut SegmentScanner, bytes: &mut SegmentBytes<'_>) -> Result<bool, DiskError> {
-    // Zeros are nearly always preallocated space, so they get one read.
+    // Zeros are nearly always preallocated space, so only one window of them is searched.
     let end = scanner.position().0 + if scanner.has_met_zeros() { 1 } else { SEARCH_BYTES };
     let Some(tail) = scanner.tail_search() else {
         return Ok(false);
     };
-    let mut needed = tail.first_need();
+    let mut needed = tail.first_window_len();
     while tail.position().0 < end && tail.report.good_batches == 0 && !bytes.shrank() {
         let window = bytes.window(tail.position().0, needed)?;
         let Feed::More { needed: more } = tail.feed(window) else {

@@ -10,58 +10,60 @@
 use std::ops::Range;
 
 use super::time::{self, DAY_MS};
-use crate::observe::server_log::exception::java_line;
+use crate::observe::server_log::exception::java_trace_text;
 use crate::observe::server_log::line::{LineTime, LogLevel, LogLine};
 
 /// The bytes at the start of a line in which its time and level are expected.
-const HEAD_CAP: usize = 512;
+const MAX_HEAD_BYTES: usize = 512;
 
-/// The most fields before a message.
 const MAX_FIELDS: usize = 16;
-/// The longest field in brackets, in bytes.
-const FIELD_CAP: usize = 400;
+const MAX_FIELD_BYTES: usize = 400;
 const SEPARATORS: [&str; 9] = ["-", "--", "---", ":", "::", "|", ";", "->", ">"];
 
 /// Splits a line; `None` if it has no time and level.
-pub(in crate::observe::server_log) fn split(line: &str) -> Option<(LineTime, LogLine<'_>)> {
-    standard(line).or_else(|| any_order(line.trim_end()))
+pub(in crate::observe::server_log) fn split_line(line: &str) -> Option<(LineTime, LogLine<'_>)> {
+    split_standard_line(line).or_else(|| split_any_order(line.trim_end()))
 }
 
 /// Splits a line that starts as in Kafka's own layout: `[TIME] LEVEL `.
-pub(super) fn standard(line: &str) -> Option<(LineTime, LogLine<'_>)> {
+pub(super) fn split_standard_line(line: &str) -> Option<(LineTime, LogLine<'_>)> {
     let rest = line.strip_prefix('[')?;
-    let (at, len) = time::at_start(rest)?;
+    let (at, len) = time::parse_at_start(rest)?;
     let (time, rest) = rest.split_at_checked(len)?;
     let (level, rest) = rest.strip_prefix("] ")?.split_once(' ')?;
-    Some((at, parts(time, LogLevel::parse(level)?, "", rest)))
+    Some((at, log_line(time, LogLevel::parse(level)?, "", rest)))
 }
 
 /// Splits a line that has a level in capitals and no time.
-pub(in crate::observe::server_log) fn without_time(line: &str) -> Option<LogLine<'_>> {
+pub(in crate::observe::server_log) fn split_without_time(line: &str) -> Option<LogLine<'_>> {
     let (_, word) = find_level(line)?;
     let front = line.get(..word.start)?;
     let rest = after_field(line.get(word.end..)?);
     let level = LogLevel::parse(line.get(word)?)?;
-    java_line(front).is_none().then(|| parts("", level, front, rest.trim_end()))
+    // A level inside an exception or a stack frame is a part of its text.
+    java_trace_text(front).is_none().then(|| log_line("", level, front, rest.trim_end()))
 }
 
-fn parts<'a>(time: &'a str, level: LogLevel, front: &'a str, rest: &'a str) -> LogLine<'a> {
+/// Builds a line. The message and further fields are in `rest`, and `front` may hold the logger.
+fn log_line<'a>(time_text: &'a str, level: LogLevel, front: &'a str, rest: &'a str) -> LogLine<'a> {
     let (message, logger) = message_and_logger(rest, logger_in(front));
-    LogLine { time, level, message, logger }
+    LogLine { time_text, level, message, logger }
 }
 
 /// Splits a line with its fields in an unusual order. It tries `LEVEL TIME message`, `LEVEL message TIME`,
 /// `TIME message [LEVEL]` and `TIME LEVEL message`, in this order.
-fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
-    let (level, word) = find_level(line).or_else(|| last_level(line))?;
+fn split_any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
+    let (level, word) = find_level(line).or_else(|| trailing_level(line))?;
     let front = line.get(..word.start)?;
     let rest = after_field(line.get(word.end..)?);
-    let before = time::all(head(front)).last();
-    if !rest.is_empty() && java_line(front).is_some() {
+    let time_in_front = time::find_all(head(front)).last();
+    // A level inside an exception or a stack frame is a part of its text.
+    if !rest.is_empty() && java_trace_text(front).is_some() {
         return None;
     }
-    if let Some((at, range)) = time::all(head(rest)).next()
-        && (at.0 >= DAY_MS || before.is_none())
+    // The time follows the level. A time of day alone, below `DAY_MS`, does not win over a time in front.
+    if let Some((at, range)) = time::find_all(head(rest)).next()
+        && (at.0 >= DAY_MS || time_in_front.is_none())
         && are_fields(rest.get(..range.start)?, 0)
     {
         let time = rest.get(range.clone())?;
@@ -72,29 +74,29 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
                 Some((level, word)) => (level, after_field(after.get(word.end..)?)),
                 None => (level, after),
             };
-            return Some((at, parts(time, level, line.get(..line.len() - after.len())?, after)));
+            return Some((at, log_line(time, level, line.get(..line.len() - after.len())?, after)));
         }
     }
-    if let Some((at, range)) = time::all(rest).last()
+    // The time ends the line. It wins over a time in front only if it has a date and is in brackets.
+    if let Some((at, range)) = time::find_all(rest).last()
         && after_field(rest.get(range.end..)?).is_empty()
-        && (before.is_none() || (at.0 >= DAY_MS && rest.get(..range.start)?.ends_with('[')))
+        && (time_in_front.is_none() || (at.0 >= DAY_MS && rest.get(..range.start)?.ends_with('[')))
     {
-        // The time is after the message.
         let message = before_field(rest.get(..range.start)?);
-        return Some((at, parts(rest.get(range)?, level, front, message)));
+        return Some((at, log_line(rest.get(range)?, level, front, message)));
     }
-    let (at, range) = before?;
+    let (at, range) = time_in_front?;
     let time = front.get(range.clone())?;
     let between = after_field(front.get(range.end..)?);
     if front.ends_with(['[', '(']) && are_fields(rest, 0) && !are_fields(between, 0) {
         // The level is in brackets after the message.
-        return Some((at, parts(time, level, rest, before_field(between))));
+        return Some((at, log_line(time, level, rest, before_field(between))));
     }
-    are_fields(between, 1).then(|| (at, parts(time, level, front, rest)))
+    // The level follows the time, with at most one capitalized word among the fields between them.
+    are_fields(between, 1).then(|| (at, log_line(time, level, front, rest)))
 }
 
-/// Returns the level of a line that ends in `[LEVEL]`.
-fn last_level(line: &str) -> Option<(LogLevel, Range<usize>)> {
+fn trailing_level(line: &str) -> Option<(LogLevel, Range<usize>)> {
     let (front, word) = line.strip_suffix(']')?.rsplit_once('[')?;
     Some((LogLevel::parse(word.trim_end())?, front.len() + 1..line.len() - 1))
 }
@@ -112,18 +114,18 @@ pub(super) fn find_level(line: &str) -> Option<(LogLevel, Range<usize>)> {
         };
         let before = head.get(..range.start)?;
         let after = line.get(range.end..)?;
-        let starts = before.is_empty()
+        let starts_word = before.is_empty()
             || before.ends_with([' ', '\t', '[', '(', '<', '|', ';', ',', '/', ':', '=', ']'])
             || before.ends_with("=\"");
-        let ends = after.is_empty() || after.starts_with([' ', '\t', ']', ')', '>', '|', ';', ',', ':', '"', '[']);
-        if starts && ends && LogLevel::parse(word).is_some() {
+        let ends_word = after.is_empty() || after.starts_with([' ', '\t', ']', ')', '>', '|', ';', ',', ':', '"', '[']);
+        if starts_word && ends_word && LogLevel::parse(word).is_some() {
             return Some((level, range));
         }
         // In lower case it may be an ordinary word, so it must stand where only a level would.
         let is_marked = before.ends_with(['[', '|'])
             || before.ends_with("level=")
             || before.trim_end_matches([' ', ']']).ends_with(|c: char| c.is_ascii_digit());
-        if starts && ends && is_marked && word.starts_with(char::is_lowercase) {
+        if starts_word && ends_word && is_marked && word.starts_with(char::is_lowercase) {
             lower_case = lower_case.or(Some((level, range)));
         }
     }
@@ -131,7 +133,7 @@ pub(super) fn find_level(line: &str) -> Option<(LogLevel, Range<usize>)> {
 }
 
 fn head(text: &str) -> &str {
-    text.get(..text.floor_char_boundary(HEAD_CAP)).unwrap_or(text)
+    text.get(..text.floor_char_boundary(MAX_HEAD_BYTES)).unwrap_or(text)
 }
 
 /// Skips the padding, the closing bracket and the punctuation after a time or a level.
@@ -157,29 +159,31 @@ enum FieldKind<'a> {
     Message,
 }
 
-/// Splits the text after time and level into message and logger. `earlier` is a logger before them, if there is one.
-fn message_and_logger<'a>(text: &'a str, earlier: &'a str) -> (&'a str, &'a str) {
+/// Splits the text after time and level into message and logger. `earlier_logger` is one before them, or empty.
+fn message_and_logger<'a>(text: &'a str, earlier_logger: &'a str) -> (&'a str, &'a str) {
     let text = text.trim_ascii();
-    if let Some(split) = message_then_logger(text) {
+    if let Some(split) = split_standard_message(text) {
         return split;
     }
     let text = without_thread(text);
-    let (front, last) = logger_last(text).unwrap_or((text, ""));
-    if last.contains('.') {
-        return (skip_fields(without_thread(front), last).0, last);
+    let (front, trailing) = split_trailing_logger(text).unwrap_or((text, ""));
+    // A name at the end is certainly the logger if it has a package. Otherwise, a logger before the message wins.
+    if trailing.contains('.') {
+        return (skip_fields(without_thread(front), trailing).0, trailing);
     }
-    let (message, first) = skip_fields(text, earlier);
-    match logger_last(message) {
-        Some((message, last)) if first == earlier => (without_thread(message), last),
-        _ => (message, first),
+    let (message, leading) = skip_fields(text, earlier_logger);
+    match split_trailing_logger(message) {
+        Some((message, trailing)) if leading == earlier_logger => (without_thread(message), trailing),
+        _ => (message, leading),
     }
 }
 
 /// Splits `message (a.Logger)` quickly, if the message certainly has no other field. Kafka's own layout is like that.
-fn message_then_logger(text: &str) -> Option<(&str, &str)> {
+fn split_standard_message(text: &str) -> Option<(&str, &str)> {
     let inner = text.strip_suffix(')')?;
     let (front, logger) = inner.split_at_checked(memchr::memrchr3(b' ', b':', b')', inner.as_bytes())?)?;
     let logger = logger.strip_prefix(" (")?;
+    // The message starts with Kafka's context, as in `[Broker id=1]`, or with a capitalized word.
     let starts_message = match front.as_bytes() {
         [b'[', b'A'..=b'Z', b'a'..=b'z', rest @ ..] => {
             let context = rest.get(..memchr::memchr(b']', rest)?)?;
@@ -199,8 +203,8 @@ fn logger_in(text: &str) -> &str {
     words.find(|word| is_logger(word)).unwrap_or_default()
 }
 
-/// Returns whether `text` is a row of fields rather than prose. It may have `capitalized` words, such as a month.
-fn are_fields(mut text: &str, mut capitalized: usize) -> bool {
+/// Checks whether `text` is a row of fields rather than prose. `max_capitalized` allows for a word such as a month.
+fn are_fields(mut text: &str, mut max_capitalized: usize) -> bool {
     for _ in 0..MAX_FIELDS {
         let (field, rest) = next_field(text);
         if field.is_empty() {
@@ -210,24 +214,27 @@ fn are_fields(mut text: &str, mut capitalized: usize) -> bool {
             return false;
         }
         if is_capitalized(field) {
-            if capitalized == 0 || rest.starts_with(char::is_lowercase) {
+            if max_capitalized == 0 || rest.starts_with(char::is_lowercase) {
                 return false;
             }
-            capitalized -= 1;
+            max_capitalized -= 1;
         }
         text = rest;
     }
     false
 }
 
-/// Returns the message after the leading fields, and the logger: one among them, or else `known`.
-fn skip_fields<'a>(text: &'a str, known: &'a str) -> (&'a str, &'a str) {
+/// Returns the message after the leading fields, and the logger: one among them, or else `known_logger`.
+fn skip_fields<'a>(text: &'a str, known_logger: &'a str) -> (&'a str, &'a str) {
     let mut message = text;
     let mut rest = text;
-    let mut logger = known;
+    let mut logger = known_logger;
+    // This counts the `Unsure` words between `message` and `rest`. They are skipped if a separator follows, or if the
+    // logger is still unknown and it or another field follows. Before such a field, they must not start like a
+    // sentence.
+    let mut unsure_words = 0;
     // Without a better candidate, the word before the last separator is the logger.
-    let mut unsure = 0;
-    let mut guess = "";
+    let mut guessed_logger = "";
     for _ in 0..MAX_FIELDS {
         if let Some(value) = rest.strip_prefix("msg=").or(rest.strip_prefix("message=")) {
             let quoted = value.strip_prefix('"').and_then(|rest| rest.rsplit_once('"'));
@@ -235,20 +242,22 @@ fn skip_fields<'a>(text: &'a str, known: &'a str) -> (&'a str, &'a str) {
         }
         let (field, after) = next_field(rest);
         match field_kind(field, after, logger) {
-            FieldKind::Logger(name) if unsure == 0 || logger.is_empty() => logger = name,
-            FieldKind::Field if unsure == 0 || (logger.is_empty() && !is_capitalized(next_field(message).0)) => {}
-            FieldKind::Separator if unsure > 0 => guess = next_field(message).0,
+            FieldKind::Logger(name) if unsure_words == 0 || logger.is_empty() => logger = name,
+            FieldKind::Field if unsure_words == 0 || (logger.is_empty() && !is_capitalized(next_field(message).0)) => {}
+            FieldKind::Separator if unsure_words > 0 => guessed_logger = next_field(message).0,
             FieldKind::Separator => {}
-            FieldKind::Unsure if unsure == 0 || (unsure == 1 && logger.is_empty()) => {
-                unsure += 1;
+            FieldKind::Unsure if unsure_words == 0 || (unsure_words == 1 && logger.is_empty()) => {
+                unsure_words += 1;
                 rest = after;
                 continue;
             }
             _ => break,
         }
-        (message, rest, unsure) = (after, after, 0);
+        message = after;
+        rest = after;
+        unsure_words = 0;
     }
-    (message, if logger.is_empty() { guess } else { logger })
+    (message, if logger.is_empty() { guessed_logger } else { logger })
 }
 
 /// Classifies `field`, given the text `after` it and the `logger` found so far (empty if there is none).
@@ -264,7 +273,9 @@ fn field_kind<'a>(field: &'a str, after: &str, logger: &str) -> FieldKind<'a> {
     if let Some(inner) = inner.and_then(|rest| rest.strip_suffix([']', ')', '>', '}'])) {
         let inner = inner.trim();
         let has_colon = bare.len() < field.len();
-        let name = without_line(inner);
+        let name = without_line_number(inner);
+        // In brackets, `[a.Logger]` is a logger and `[main]` is a field. Kafka starts messages with `[thread-0]:`, and
+        // `[Some text]` can be either a field or the start of the message.
         return if is_logger(name) && (name.contains('.') || !(has_colon || is_thread(name))) {
             FieldKind::Logger(name)
         } else if has_colon {
@@ -275,7 +286,9 @@ fn field_kind<'a>(field: &'a str, after: &str, logger: &str) -> FieldKind<'a> {
             FieldKind::Unsure
         };
     }
-    let name = without_line(bare.trim_start_matches("logger=").trim_end_matches(']'));
+    // A bare name without a package, such as `LogManager`, is the logger only if none is known yet. It must also stand
+    // right before the message, or have a decoration such as a colon or a line number.
+    let name = without_line_number(bare.trim_start_matches("logger=").trim_end_matches(']'));
     let starts_message = after.starts_with(|c: char| c.is_ascii_uppercase() || c == '[');
     let is_class = logger.is_empty() && (starts_message || name.len() < field.len());
     if is_logger(name) && (name.contains('.') || is_class) {
@@ -300,6 +313,8 @@ fn next_field(text: &str) -> (&str, &str) {
     (field, rest.trim_start())
 }
 
+/// Returns the length of the group in brackets that starts `text`, with a colon after it. A group that runs on into a
+/// word or a comma is prose, and gives `None`.
 fn group_len(text: &str) -> Option<usize> {
     let (open, close) = match text.as_bytes().first()? {
         b'[' => (b'[', b']'),
@@ -309,7 +324,7 @@ fn group_len(text: &str) -> Option<usize> {
         _ => return None,
     };
     let mut depth = 0_usize;
-    let last = text.bytes().take(FIELD_CAP).position(|byte| {
+    let last = text.bytes().take(MAX_FIELD_BYTES).position(|byte| {
         depth = depth + usize::from(byte == open) - usize::from(byte == close);
         depth == 0
     })?;
@@ -321,15 +336,15 @@ fn group_len(text: &str) -> Option<usize> {
 }
 
 /// Splits `message (logger)`, `message [a.Logger]` or `message - a.Logger`.
-fn logger_last(text: &str) -> Option<(&str, &str)> {
+fn split_trailing_logger(text: &str) -> Option<(&str, &str)> {
     let (front, word) = text.rsplit_once([' ', '\t', '|'])?;
     let inner = |open, close| word.strip_prefix(open)?.strip_suffix(close);
     let is_name = |name: &&str| !name.is_empty() && name.chars().all(|c| is_name_char(c) || c == '-');
-    if let Some(name) = inner('(', ')').map(without_line).filter(is_name) {
+    if let Some(name) = inner('(', ')').map(without_line_number).filter(is_name) {
         return Some((front.trim_end(), name));
     }
     let is_set_off = front.ends_with(" -") || text.get(..text.len() - word.len())?.trim_end().ends_with('|');
-    let name = without_line(inner('[', ']').or(is_set_off.then_some(word))?);
+    let name = without_line_number(inner('[', ']').or(is_set_off.then_some(word))?);
     (is_logger(name) && name.contains('.')).then(|| (front.trim_end_matches([' ', '-', '|']), name))
 }
 
@@ -337,13 +352,13 @@ fn logger_last(text: &str) -> Option<(&str, &str)> {
 fn without_thread(text: &str) -> &str {
     let split = text.strip_suffix(']').and_then(|rest| rest.rsplit_once(" ["));
     match split {
-        Some((front, name)) if is_thread(name) || logger_last(front).is_some() => front,
+        Some((front, name)) if is_thread(name) || split_trailing_logger(front).is_some() => front,
         _ => text,
     }
 }
 
 /// Drops the line number from `LogManager:12`.
-fn without_line(name: &str) -> &str {
+fn without_line_number(name: &str) -> &str {
     let rest = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '?');
     rest.strip_suffix(':').unwrap_or(name)
 }

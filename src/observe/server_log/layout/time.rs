@@ -22,23 +22,22 @@ const MONTHS: [&[u8]; 12] =
     [b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov", b"Dec"];
 
 /// Parses the time at the start of `text`, and returns its length too.
-pub(in crate::observe::server_log) fn at_start(text: &str) -> Option<(LineTime, usize)> {
+pub(in crate::observe::server_log) fn parse_at_start(text: &str) -> Option<(LineTime, usize)> {
     let bytes = text.as_bytes();
     let separated = || {
-        let (day, rest) = date(bytes).unwrap_or((0, bytes));
+        let (day, rest) = parse_date(bytes).unwrap_or((0, bytes));
         let [h, hh, b':', m, mm, b':', s, ss, rest @ ..] = rest else {
             return None;
         };
-        let (ms, rest) = fraction(rest);
-        let (hours, rest) = half_day(number(&[*h, *hh])?, rest);
-        Some((day + clock(hours, &[*m, *mm, *s, *ss])? + ms, rest))
+        let (ms, rest) = fraction_ms(rest);
+        let (hours, rest) = apply_am_pm(number(&[*h, *hh])?, rest);
+        Some((day + time_of_day_ms(hours, &[*m, *mm, *s, *ss])? + ms, rest))
     };
-    let (ms, rest) = separated().or_else(|| unseparated(bytes))?;
+    let (ms, rest) = separated().or_else(|| parse_digits_only(bytes))?;
     Some((LineTime(ms), bytes.len() - after_zone(rest).len()))
 }
 
-/// Returns every time in `text` with its position.
-pub(super) fn all(text: &str) -> impl Iterator<Item = (LineTime, Range<usize>)> {
+pub(super) fn find_all(text: &str) -> impl Iterator<Item = (LineTime, Range<usize>)> {
     let bytes = text.as_bytes();
     let mut from = 0;
     std::iter::from_fn(move || {
@@ -48,7 +47,7 @@ pub(super) fn all(text: &str) -> impl Iterator<Item = (LineTime, Range<usize>)> 
                 && before.is_none_or(|byte| *byte == b'T' || !byte.is_ascii_alphanumeric())
         };
         let found = (from..bytes.len()).filter(starts_number).find_map(|at| {
-            let (time, len) = at_start(text.get(at..)?)?;
+            let (time, len) = parse_at_start(text.get(at..)?)?;
             // Messages have Unix times too, as in `lastModifiedTime=1796025071146`.
             let is_value = len == 13 && text.get(..at)?.ends_with(['=', '(']);
             (!is_value).then_some((time, at..at + len))
@@ -58,20 +57,20 @@ pub(super) fn all(text: &str) -> impl Iterator<Item = (LineTime, Range<usize>)> 
     })
 }
 
-/// Parses a date and the separator after it.
-fn date(bytes: &[u8]) -> Option<(i64, &[u8])> {
+/// Parses a date and the separator after it. Like the other parsers here, it also returns the remaining bytes.
+fn parse_date(bytes: &[u8]) -> Option<(i64, &[u8])> {
     if let Some(([year @ .., b'-' | b'/' | b'.', m, mm, b'-' | b'/' | b'.', d, dd, b' ' | b'T' | b'_' | b'-'], rest)) =
         bytes.split_first_chunk::<11>()
     {
-        return Some((day(number(year)?, number(&[*m, *mm])?, number(&[*d, *dd])?)?, rest));
+        return Some((day_start_ms(number(year)?, number(&[*m, *mm])?, number(&[*d, *dd])?)?, rest));
     }
     let (text, rest) = bytes.split_first_chunk::<12>()?;
-    let month = (1..).zip(MONTHS).find(|(_, name)| text.get(3..6) == Some(*name))?;
-    Some((day(number(text.get(7..11)?)?, month.0, number(text.get(..2)?)?)?, rest))
+    let (month, _) = (1..).zip(MONTHS).find(|(_, name)| text.get(3..6) == Some(*name))?;
+    Some((day_start_ms(number(text.get(7..11)?)?, month, number(text.get(..2)?)?)?, rest))
 }
 
-/// Parses a time that consists of digits.
-fn unseparated(bytes: &[u8]) -> Option<(i64, &[u8])> {
+/// Parses Unix ms (13 digits, up to the year 2065), or `yyyyMMdd` and `HHmmss` with optional ms.
+fn parse_digits_only(bytes: &[u8]) -> Option<(i64, &[u8])> {
     let (digits, rest) = split_digits(bytes);
     let (time, rest) = match (digits.len(), rest) {
         (13, _) => return Some((number(digits).filter(|ms| *ms < 3_000_000_000_000)?, rest)),
@@ -80,32 +79,31 @@ fn unseparated(bytes: &[u8]) -> Option<(i64, &[u8])> {
         _ => return None,
     };
     let part = |range| number(digits.get(range)?);
-    let day = day(part(0..4)?, part(4..6)?, part(6..8)?)?;
+    let day = day_start_ms(part(0..4)?, part(4..6)?, part(6..8)?)?;
     let (ms, rest) = match time.len() {
-        6 => fraction(rest),
+        6 => fraction_ms(rest),
         9 => (number(time.get(6..)?)?, rest),
         _ => return None,
     };
-    Some((day + clock(number(time.get(..2)?)?, time.get(2..6)?)? + ms, rest))
+    Some((day + time_of_day_ms(number(time.get(..2)?)?, time.get(2..6)?)? + ms, rest))
 }
 
 /// Returns the start of a day in ms since 1970.
-fn day(year: i64, month: i64, day: i64) -> Option<i64> {
+fn day_start_ms(year: i64, month: i64, day: i64) -> Option<i64> {
     let date = Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?);
     let since = date.ok()?.duration_since(Date::constant(1970, 1, 1));
     Some(since.as_secs() * 1000).filter(|ms| *ms >= 0)
 }
 
 /// Returns the ms since midnight. `digits` are two of the minutes and two of the seconds.
-fn clock(hours: i64, digits: &[u8]) -> Option<i64> {
+fn time_of_day_ms(hours: i64, digits: &[u8]) -> Option<i64> {
     let digits = number(digits)?;
     let minutes = digits / 100;
     let seconds = digits % 100;
     (hours < 24 && minutes < 60 && seconds <= 60).then_some(((hours * 60 + minutes) * 60 + seconds) * 1000)
 }
 
-/// Parses an optional fraction of a second into ms.
-fn fraction(bytes: &[u8]) -> (i64, &[u8]) {
+fn fraction_ms(bytes: &[u8]) -> (i64, &[u8]) {
     let [b',' | b'.' | b':', after @ ..] = bytes else {
         return (0, bytes);
     };
@@ -117,8 +115,7 @@ fn fraction(bytes: &[u8]) -> (i64, &[u8]) {
     (ms.map(|(digit, ms)| i64::from(digit - b'0') * ms).sum(), rest)
 }
 
-/// Applies an optional `AM` or `PM`.
-fn half_day(hours: i64, bytes: &[u8]) -> (i64, &[u8]) {
+fn apply_am_pm(hours: i64, bytes: &[u8]) -> (i64, &[u8]) {
     match bytes {
         [b' ', b'A', b'M', rest @ ..] => (hours % 12, rest),
         [b' ', b'P', b'M', rest @ ..] => (hours % 12 + 12, rest),

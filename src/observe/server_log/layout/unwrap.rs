@@ -10,10 +10,10 @@ use std::fmt::Write as _;
 use serde_json::{Map, Value};
 
 use super::time::{self, DAY_MS};
-use super::{LINE_CAP, RedactedLine, Sink, pattern};
+use super::{LineSink, MAX_LINE_BYTES, RedactedLine, pattern};
 use crate::format::argument::parse_time;
-use crate::format::text::{BYTE_ORDER_MARK, Nesting, without_colors};
-use crate::observe::server_log::exception::java_line;
+use crate::format::text::{BYTE_ORDER_MARK, JsonNesting, without_colors};
+use crate::observe::server_log::exception::java_trace_text;
 use crate::observe::server_log::line::{LineTime, LogLevel, LogLine};
 
 /// The most wrappers around a line, such as a collector's around Docker's.
@@ -23,7 +23,7 @@ const DOCKER_SPLIT: usize = 16 << 10;
 /// A time of day that is further back than this belongs to the next day. Daylight saving time moves it by an hour.
 const MAX_STEP_BACK_MS: i64 = 2 * 3_600_000;
 
-/// The JSON keys of a wrapped line. A level beside them is the collector's.
+/// The JSON keys under which a collector stores a whole log line. A level in the same object is not Kafka's.
 const WRAPPED_KEYS: [&str; 4] = ["log", "MESSAGE", "textPayload", "line"];
 const MESSAGE_KEYS: [&str; 6] = ["message", "msg", "short_message", "@message", "body", "Message"];
 const LEVEL_KEYS: [&str; 8] =
@@ -49,48 +49,48 @@ const EXCEPTION_KEYS: [(&str, &str); 3] = [
     ("exception.class", "exception.message"),
 ];
 
-/// Turns lines into entries.
 #[derive(Debug, Default)]
 pub(super) struct Unwrapper {
     /// The state of each level of wrapping, outermost first.
-    levels: [Wrapping; MAX_DEPTH + 1],
-    /// The time of the last entry. Before the first, it is half a day before the time at which the log was written.
-    pub(super) previous: Option<LineTime>,
-    /// Whether the date of the last entry was inferred.
+    levels: [WrapperState; MAX_DEPTH + 1],
+    /// The time of the last entry, from which a time without a date gets its day. It starts half a day before the log
+    /// was written, so that the first entry gets the nearest day.
+    pub(super) previous_time: Option<LineTime>,
     pub(super) is_date_inferred: bool,
     /// The number of messages that were cut, malformed or left out.
-    pub(super) cut: u64,
+    pub(super) partly_parsed_count: u64,
 }
 
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-struct Wrapping {
+struct WrapperState {
     /// The start of a split line, for standard output and standard error.
     partial: [String; 2],
+    /// Whether this wrapper keeps line ends, so that a text without one is only a piece.
     has_line_ends: bool,
-    /// Whether a message was a whole log line. The level beside each message is then the collector's.
+    /// Whether a message at this depth was a whole log line. All objects there are then wrappers, even with a level.
     wraps_lines: bool,
-    pretty: Option<Pretty>,
+    open_object: Option<OpenObject>,
 }
 
 /// A pretty-printed object whose end has not been read yet.
 #[derive(Debug)]
-struct Pretty {
+struct OpenObject {
     json: String,
-    nesting: Nesting,
+    nesting: JsonNesting,
     /// The length of the prefix that a collector puts before each line.
     prefix_len: usize,
 }
 
-/// The wrapper of a line.
+/// How many wrappers were removed from a line, and the innermost time that they gave.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Outer {
+pub(super) struct LineWrapper {
     depth: usize,
     /// The wrapper's time, for a layout without one.
     time: Option<LineTime>,
 }
 
-impl Outer {
+impl LineWrapper {
     fn inner(self, time: Option<LineTime>) -> Self {
         Self { depth: self.depth + 1, time: time.or(self.time) }
     }
@@ -98,70 +98,73 @@ impl Outer {
 
 impl Unwrapper {
     /// Parses one line, and calls itself again for the text inside each wrapper. Kafka's own layout is tried first.
-    pub(super) fn line(&mut self, line: &str, outer: Outer, sink: Sink<'_>) {
+    pub(super) fn parse_line(&mut self, line: &str, outer: LineWrapper, sink: LineSink<'_>) {
         // A host that has lost power leaves zeros before the next line.
         let line = without_colors(line.trim_start_matches([BYTE_ORDER_MARK, '\0']));
-        if let Some((time, parsed)) = pattern::standard(&line) {
+        if let Some((time, parsed)) = pattern::split_standard_line(&line) {
             return self.emit(time, parsed, sink);
         }
         if outer.depth < MAX_DEPTH {
-            if let Some((time, stream, split, text)) = cri(&line) {
-                return self.piece(text, stream, split, outer.inner(Some(time)), sink);
+            if let Some((time, stream, split, text)) = split_cri_line(&line) {
+                return self.take_piece(text, stream, split, outer.inner(Some(time)), sink);
             }
             // rsyslog writes control characters in octal.
             if line.contains("#011") || line.contains("#012") || line.contains("#033[") {
                 let text = line.replace("#011", "\t").replace("#012", "\n").replace("#033[", "\x1b[");
-                return self.text(&text, outer.inner(None), sink);
+                return self.take_lines(&text, outer.inner(None), sink);
             }
         }
         if self.continues_object(&line, outer, sink) || self.starts_object(&line, outer, sink) {
             return;
         }
         let is_broken_json = line.starts_with("{\"") && serde_json::from_str::<serde::de::IgnoredAny>(&line).is_err();
-        self.cut += u64::from(is_broken_json);
-        if let Some((time, parsed)) = pattern::split(&line) {
+        self.partly_parsed_count += u64::from(is_broken_json);
+        if let Some((time, parsed)) = pattern::split_line(&line) {
             return self.emit(time, parsed, sink);
         }
+        // The layout may have no time of its own, so try again with the wrapper's.
         let stamped = outer.time.map(|time| format!("{time} {line}"));
-        match stamped.as_deref().and_then(pattern::split) {
+        match stamped.as_deref().and_then(pattern::split_line) {
             Some((time, parsed)) => self.emit(time, parsed, sink),
             None => sink(RedactedLine::Text(&line)),
         }
     }
 
     /// Passes on the lines whose ends never came.
-    pub(super) fn finish(&mut self, sink: Sink<'_>) {
+    pub(super) fn finish(&mut self, sink: LineSink<'_>) {
         for depth in 1..=MAX_DEPTH {
             let level = self.levels.get_mut(depth).map(std::mem::take);
             for text in level.into_iter().flat_map(|level| level.partial) {
-                self.text(&text, Outer { depth, time: None }, sink);
+                self.take_lines(&text, LineWrapper { depth, time: None }, sink);
             }
         }
         self.levels = Default::default();
     }
 
-    fn emit(&mut self, time: LineTime, line: LogLine<'_>, sink: Sink<'_>) {
+    /// Passes on a line. A time of day gets the date that puts it at most `MAX_STEP_BACK_MS` before `previous_time`.
+    fn emit(&mut self, time: LineTime, line: LogLine<'_>, sink: LineSink<'_>) {
+        // A time without a date was parsed as the milliseconds since midnight.
         self.is_date_inferred = time.0 < DAY_MS;
         let time = if self.is_date_inferred
-            && let Some(previous) = self.previous
+            && let Some(previous) = self.previous_time
         {
             let earliest = previous.0 - MAX_STEP_BACK_MS;
             LineTime(earliest + (time.0 - earliest).rem_euclid(DAY_MS))
         } else {
             time
         };
-        self.previous = Some(time);
-        sink(RedactedLine::Line(time, line));
+        self.previous_time = Some(time);
+        sink(RedactedLine::Parsed(time, line));
     }
 
-    fn text(&mut self, text: &str, outer: Outer, sink: Sink<'_>) {
+    fn take_lines(&mut self, text: &str, outer: LineWrapper, sink: LineSink<'_>) {
         for line in text.lines() {
-            self.line(line.trim_end_matches('\r'), outer, sink);
+            self.parse_line(line.trim_end_matches('\r'), outer, sink);
         }
     }
 
     /// Handles wrapped text, which may be a piece of a line.
-    fn piece(&mut self, text: &str, stream: &str, split: SplitMark, outer: Outer, sink: Sink<'_>) {
+    fn take_piece(&mut self, text: &str, stream: &str, split: SplitMark, outer: LineWrapper, sink: LineSink<'_>) {
         let Some(level) = self.levels.get_mut(outer.depth) else {
             return;
         };
@@ -169,68 +172,69 @@ impl Unwrapper {
         level.has_line_ends |= has_end;
         let continues = match split {
             SplitMark::ByLineEnd => !has_end && (level.has_line_ends || text.len() >= DOCKER_SPLIT),
-            split => split == SplitMark::Yes,
+            split => split == SplitMark::Partial,
         };
         let [stdout, stderr] = &mut level.partial;
-        let start = if stream == "stderr" { stderr } else { stdout };
-        if start.is_empty() && !continues {
-            return self.text(text, outer, sink);
+        let pending = if stream == "stderr" { stderr } else { stdout };
+        if pending.is_empty() && !continues {
+            return self.take_lines(text, outer, sink);
         }
-        if start.len() < LINE_CAP {
-            start.push_str(text);
+        if pending.len() < MAX_LINE_BYTES {
+            pending.push_str(text);
         }
         if !continues {
-            let whole = std::mem::take(start);
-            self.cut += u64::from(whole.len() >= LINE_CAP);
-            self.text(&whole, outer, sink);
+            let whole = std::mem::take(pending);
+            self.partly_parsed_count += u64::from(whole.len() >= MAX_LINE_BYTES);
+            self.take_lines(&whole, outer, sink);
         }
     }
 
-    /// Adds `line` to the open pretty-printed object, if it belongs there.
-    fn continues_object(&mut self, line: &str, outer: Outer, sink: Sink<'_>) -> bool {
-        let Some(slot) = self.levels.get_mut(outer.depth).map(|level| &mut level.pretty) else {
+    /// Adds `line` to the open pretty-printed object. Returns whether it belongs there.
+    fn continues_object(&mut self, line: &str, outer: LineWrapper, sink: LineSink<'_>) -> bool {
+        let Some(slot) = self.levels.get_mut(outer.depth).map(|level| &mut level.open_object) else {
             return false;
         };
-        let Some(pretty) = slot else {
+        let Some(object) = slot else {
             return false;
         };
-        let body = line.get(pretty.prefix_len..);
-        let Some(body) = body.filter(|body| !body.starts_with('{') && Nesting::can_continue(body)) else {
+        let body = line.get(object.prefix_len..);
+        let Some(body) = body.filter(|body| !body.starts_with('{') && JsonNesting::can_continue(body)) else {
             return false;
         };
-        let end = pretty.nesting.end_in(body);
-        pretty.json.push_str(end.and_then(|end| body.get(..end)).unwrap_or(body));
-        let is_too_long = pretty.json.len() > 16 * LINE_CAP;
-        if let Some(pretty) = slot.take_if(|_| end.is_some() || is_too_long) {
-            self.cut += u64::from(end.is_none());
-            if !self.object(&pretty.json, outer, sink) {
-                sink(RedactedLine::Text(&pretty.json));
+        let end = object.nesting.find_object_end(body);
+        object.json.push_str(end.and_then(|end| body.get(..end)).unwrap_or(body));
+        let is_too_long = object.json.len() > 16 * MAX_LINE_BYTES;
+        if let Some(object) = slot.take_if(|_| end.is_some() || is_too_long) {
+            self.partly_parsed_count += u64::from(end.is_none());
+            if !self.take_object(&object.json, outer, sink) {
+                sink(RedactedLine::Text(&object.json));
             }
         }
         true
     }
 
-    /// Handles a line that consists of JSON after any prefix.
-    fn starts_object(&mut self, line: &str, outer: Outer, sink: Sink<'_>) -> bool {
-        let Some((prefix, mut rest)) = Nesting::start_in(line).map(|at| line.split_at(at)) else {
+    /// Handles a line that consists of JSON after any prefix. Returns whether it was such a line.
+    fn starts_object(&mut self, line: &str, outer: LineWrapper, sink: LineSink<'_>) -> bool {
+        let Some((prefix, mut rest)) = JsonNesting::find_object_start(line).map(|at| line.split_at(at)) else {
             return false;
         };
-        if pattern::find_level(prefix).is_some() || java_line(prefix).is_some() {
+        // After a level or an exception, the JSON is a part of the message.
+        if pattern::find_level(prefix).is_some() || java_trace_text(prefix).is_some() {
             return false;
         }
-        let time = time::all(prefix).last().map(|(time, _)| time);
-        let outer = Outer { time: time.or(outer.time), ..outer };
-        let mut is_known = false;
+        let time = time::find_all(prefix).last().map(|(time, _)| time);
+        let outer = LineWrapper { time: time.or(outer.time), ..outer };
+        let mut has_entry = false;
         loop {
-            let mut nesting = Nesting::default();
-            let Some(end) = nesting.end_in(rest) else {
+            let mut nesting = JsonNesting::default();
+            let Some(end) = nesting.find_object_end(rest) else {
                 if rest.trim_end() != "{" {
                     // The line was cut, most likely in its stack trace.
                     let mut repaired = ["\"}", "\"}}"].iter().map(|end| format!("{rest}{end}"));
-                    return repaired.any(|json| self.object(&json, outer, sink)) || is_known;
+                    return repaired.any(|json| self.take_object(&json, outer, sink)) || has_entry;
                 }
                 if let Some(level) = self.levels.get_mut(outer.depth) {
-                    level.pretty = Some(Pretty {
+                    level.open_object = Some(OpenObject {
                         json: rest.to_owned(),
                         nesting,
                         // log4j2 writes a comma before each further object of an array.
@@ -240,31 +244,33 @@ impl Unwrapper {
                 return true;
             };
             let (json, after) = rest.split_at(end);
-            is_known |= self.object(json, outer, sink);
-            match Nesting::start_in(after) {
+            has_entry |= self.take_object(json, outer, sink);
+            match JsonNesting::find_object_start(after) {
                 Some(at) => rest = after.split_at(at).1,
-                None => return is_known,
+                None => return has_entry,
             }
         }
     }
 
     /// Handles a whole object. Returns whether it is an event or a wrapped line.
-    fn object(&mut self, json: &str, outer: Outer, sink: Sink<'_>) -> bool {
+    fn take_object(&mut self, json: &str, outer: LineWrapper, sink: LineSink<'_>) -> bool {
         let Some(record) = JsonRecord::parse(json) else {
             return false;
         };
-        self.cut += u64::from(record.is_omitted());
+        self.partly_parsed_count += u64::from(record.is_omitted());
         let time = record.time();
         let level = record.level();
         let wraps_lines = self.levels.get_mut(outer.depth).is_some_and(|wrapping| {
-            wrapping.wraps_lines |= record.message().and_then(pattern::standard).is_some();
+            wrapping.wraps_lines |= record.message().and_then(pattern::split_standard_line).is_some();
             wrapping.wraps_lines
         });
-        let is_wrapped = |_: &&str| level.is_none() || wraps_lines;
-        let wrapped = record.wrapped();
-        if let Some(text) = wrapped.or_else(|| record.message().filter(is_wrapped).map(Cow::Borrowed)) {
+        let mut wrapped = record.wrapped();
+        if wrapped.is_none() && (level.is_none() || wraps_lines) {
+            wrapped = record.message().map(Cow::Borrowed);
+        }
+        if let Some(text) = wrapped {
             if outer.depth < MAX_DEPTH {
-                self.piece(&text, record.stream(), record.split(), outer.inner(time), sink);
+                self.take_piece(&text, record.stream(), record.split_mark(), outer.inner(time), sink);
             }
             return outer.depth < MAX_DEPTH;
         }
@@ -273,7 +279,7 @@ impl Unwrapper {
         };
         let mut lines = message.lines();
         let line =
-            LogLine { time: "", level, message: lines.next().unwrap_or_default().trim(), logger: record.logger() };
+            LogLine { time_text: "", level, message: lines.next().unwrap_or_default().trim(), logger: record.logger() };
         self.emit(time, line, sink);
         let trace = record.trace();
         for line in lines.chain(trace.lines()) {
@@ -284,13 +290,13 @@ impl Unwrapper {
 }
 
 /// Splits a line of containerd or CRI-O: `TIME stdout F text`, with `P` for a piece that continues.
-fn cri(line: &str) -> Option<(LineTime, &str, SplitMark, &str)> {
-    let (time, len) = time::at_start(line)?;
+fn split_cri_line(line: &str) -> Option<(LineTime, &str, SplitMark, &str)> {
+    let (time, len) = time::parse_at_start(line)?;
     let (stream, rest) = line.get(len..)?.strip_prefix(' ')?.split_once(' ')?;
     let (tag, text) = rest.split_once(' ').unwrap_or((rest, ""));
     let split = match (stream, tag) {
-        ("stdout" | "stderr", "F") => SplitMark::No,
-        ("stdout" | "stderr", "P") => SplitMark::Yes,
+        ("stdout" | "stderr", "F") => SplitMark::Complete,
+        ("stdout" | "stderr", "P") => SplitMark::Partial,
         _ => return None,
     };
     Some((time, stream, split, text))
@@ -300,19 +306,19 @@ fn cri(line: &str) -> Option<(LineTime, &str, SplitMark, &str)> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum SplitMark {
     /// The record ends its line.
-    No,
+    Complete,
     /// The next record of the same stream continues the line.
-    Yes,
+    Partial,
     /// A line continues if it has no line end, provided that the wrapper keeps line ends, as Docker does.
     ByLineEnd,
 }
 
-/// A JSON object of a log.
 struct JsonRecord(Map<String, Value>);
 
 impl JsonRecord {
     fn parse(json: &str) -> Option<Self> {
         let mut fields: Map<String, Value> = serde_json::from_str(json).ok()?;
+        // Google Cloud Logging nests the event under this key.
         if let Some(Value::Object(payload)) = fields.remove("jsonPayload") {
             fields.extend(payload);
         }
@@ -360,17 +366,17 @@ impl JsonRecord {
 
     fn time(&self) -> Option<LineTime> {
         let instant = || {
-            let ms = self.get("instant.nanoOfSecond").and_then(Value::as_i64);
+            let nanos = self.get("instant.nanoOfSecond").and_then(Value::as_i64);
             let seconds = self.get("instant.epochSecond")?.as_i64()?;
-            parse_time(&format!("{seconds}.{:09}", ms.unwrap_or(0))).ok()
+            parse_time(&format!("{seconds}.{:09}", nanos.unwrap_or(0))).ok()
         };
-        let of_key = |key: &&str| {
+        let time_at_key = |key: &&str| {
             let value = self.get(key)?;
             let text = value.as_str().map_or_else(|| Cow::Owned(value.to_string()), Cow::Borrowed);
-            let written = time::all(&text).next().map(|(time, _)| time);
+            let written = time::find_all(&text).next().map(|(time, _)| time);
             written.or_else(|| Some(LineTime(parse_time(&text).ok()?.0)))
         };
-        instant().map(|time| LineTime(time.0)).or_else(|| TIME_KEYS.iter().find_map(of_key))
+        instant().map(|time| LineTime(time.0)).or_else(|| TIME_KEYS.iter().find_map(time_at_key))
     }
 
     /// Returns the exception and its causes as the lines of a Java stack trace.
@@ -378,11 +384,11 @@ impl JsonRecord {
         if let Some(trace) = self.text(&TRACE_KEYS) {
             return Cow::Borrowed(trace);
         }
-        let of_keys = EXCEPTION_KEYS.iter().filter_map(|(class, message)| Some((self.get(class)?, self.get(message))));
+        let flat = EXCEPTION_KEYS.iter().filter_map(|(class, message)| Some((self.get(class)?, self.get(message))));
         let thrown = std::iter::successors(self.get("thrown"), |thrown| thrown.get("cause"));
         let thrown = thrown.filter_map(|exception| Some((exception.get("name")?, exception.get("message"))));
         let mut trace = String::new();
-        for (class, message) in of_keys.chain(thrown) {
+        for (class, message) in flat.chain(thrown) {
             trace.push_str(if trace.is_empty() { "" } else { "\nCaused by: " });
             trace.push_str(class.as_str().unwrap_or_default());
             if let Some(message) = message.and_then(Value::as_str) {
@@ -420,11 +426,14 @@ impl JsonRecord {
         self.text(&["stream"]).unwrap_or_default()
     }
 
-    fn split(&self) -> SplitMark {
+    fn split_mark(&self) -> SplitMark {
+        // The first two keys hold the CRI tag, and the journal uses the others. Docker's `log` has no such mark.
         match self.text(&["_p", "logtag", "CONTAINER_PARTIAL_MESSAGE", "_LINE_BREAK"]) {
-            Some("P" | "true" | "line-max") if self.text(&["CONTAINER_PARTIAL_LAST"]) != Some("true") => SplitMark::Yes,
+            Some("P" | "true" | "line-max") if self.text(&["CONTAINER_PARTIAL_LAST"]) != Some("true") => {
+                SplitMark::Partial
+            }
             None if self.0.contains_key("log") => SplitMark::ByLineEnd,
-            _ => SplitMark::No,
+            _ => SplitMark::Complete,
         }
     }
 }

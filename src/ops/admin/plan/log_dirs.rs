@@ -7,7 +7,7 @@ use std::path::Path;
 
 use crate::client::{Client, ConfigResource, DirReplica, LogDirReport};
 use crate::disk::{Volume, VolumeSpace};
-use crate::host::launch::entered;
+use crate::host::launch::entered_container;
 use crate::ops::admin::facts::unknown_partition;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
@@ -25,71 +25,56 @@ pub(super) async fn plan_move(
     to: Option<&str>,
 ) -> Result<AdminChange, OpError> {
     let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
-    if !metadata.partitions.contains_key(partition) {
-        return Err(unknown_partition(partition));
-    }
+    let state = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
     let dirs = client.log_dirs(broker).await?;
-    let holds = |future: bool| {
-        dirs.iter().find_map(|dir| {
-            let mut replicas = dir.replicas.iter();
-            let found = replicas.find(|replica| replica.partition == *partition && replica.is_future == future)?;
-            Some((dir, found.bytes))
-        })
-    };
-    let (from, bytes) = holds(false).ok_or_else(|| {
-        let known = metadata.partitions.get(partition);
-        let is_assigned = known.is_some_and(|known| known.replicas.contains(&broker));
-        if let Some(offline) = dirs.iter().find(|dir| is_assigned && dir.error.is_some()) {
-            return OpError::refused(format!(
+    let replicas = || dirs.iter().flat_map(|dir| dir.replicas.iter().map(move |replica| (dir, replica)));
+    let copies = || replicas().filter(|(_, replica)| replica.partition == *partition);
+    let Some((from, current)) = copies().find(|(_, replica)| !replica.is_future) else {
+        if let Some(offline) = dirs.iter().find(|dir| state.replicas.contains(&broker) && dir.error.is_some()) {
+            return Err(OpError::refused(format!(
                 "broker {broker} cannot move {partition}: its log dir {} is offline, and the replica is in no online one",
                 offline.path.display()
             ))
             .code(ErrorCode::BrokerRunning)
-            .hint("Stop the broker, and run this command again on its host. krescue then moves the files itself.");
+            .hint("Stop the broker, and run this command again on its host. krescue then moves the files itself."));
         }
-        OpError::refused(format!("broker {broker} has no replica of {partition}"))
+        return Err(OpError::refused(format!("broker {broker} has no replica of {partition}"))
             .code(ErrorCode::PartitionNotFound)
-            .hint("Pass the id of a broker that has one with --broker ID.")
-    })?;
-    let from = from.path.display().to_string();
-    let to = match to {
-        None if holds(true).is_none() => {
-            return Err(OpError::refused(format!(
-                "there is no move to cancel: broker {broker} is not moving {partition}"
-            )));
-        }
-        None => from.clone(),
-        Some(to) => {
-            let known = known_dir(&dirs, broker, to)?;
-            if known.error.is_some() {
-                return Err(OpError::refused(format!("log dir {to} of broker {broker} is offline"))
-                    .hint("Choose another log dir with --to DIR."));
-            }
-            if *to == from {
-                return Err(OpError::refused(format!("{partition} is already in {to}"))
-                    .hint("Use --cancel to stop a move in progress."));
-            }
-            if let Some(free) = known.usable.filter(|free| *free < bytes) {
-                let message = format!(
-                    "{to} does not have enough free space: {partition} needs {}, and {} is free",
-                    text::bytes(bytes),
-                    text::bytes(free)
-                );
-                return Err(OpError::refused(message)
-                    .code(ErrorCode::NotEnoughSpace)
-                    .hint("Choose another log dir with --to DIR, or free space there first."));
-            }
-            to.to_owned()
-        }
+            .hint("Pass the id of a broker that has one with --broker ID."));
     };
+    let from = from.path.display().to_string();
+    if let Some(to) = to {
+        let destination = find_log_dir(&dirs, broker, to)?;
+        if destination.error.is_some() {
+            return Err(OpError::refused(format!("log dir {to} of broker {broker} is offline"))
+                .hint("Choose another log dir with --to DIR."));
+        }
+        if *to == from {
+            return Err(OpError::refused(format!("{partition} is already in {to}"))
+                .hint("Use --cancel to stop a move in progress."));
+        }
+        if let Some(free) = destination.usable_bytes.filter(|free| *free < current.bytes) {
+            let message = format!(
+                "{to} does not have enough free space: {partition} needs {}, and {} is free",
+                text::bytes(current.bytes),
+                text::bytes(free)
+            );
+            return Err(OpError::refused(message)
+                .code(ErrorCode::NotEnoughSpace)
+                .hint("Choose another log dir with --to DIR, or free space there first."));
+        }
+    } else if !copies().any(|(_, replica)| replica.is_future) {
+        let message = format!("there is no move to cancel: broker {broker} is not moving {partition}");
+        return Err(OpError::refused(message));
+    }
+    // Kafka cancels a move when it is asked to move the replica to its current log dir.
+    let to = to.unwrap_or(&from).to_owned();
     let act = AdminAction::MoveReplica { partition: partition.clone(), broker, from, to };
     Ok(AdminChange::lossless(metadata.cluster_id, act))
 }
 
-/// Returns the log dir `dir` of a broker, or an error that lists its log dirs.
-fn known_dir<'a>(dirs: &'a [LogDirReport], broker: i32, dir: &str) -> Result<&'a LogDirReport, OpError> {
-    let known = dirs.iter().find(|known| known.path == Path::new(dir));
-    known.ok_or_else(|| {
+fn find_log_dir<'a>(dirs: &'a [LogDirReport], broker: i32, dir: &str) -> Result<&'a LogDirReport, OpError> {
+    dirs.iter().find(|report| report.path == Path::new(dir)).ok_or_else(|| {
         let paths: Vec<_> = dirs.iter().map(|dir| dir.path.display().to_string()).collect();
         OpError::refused(format!("broker {broker} has no log dir {dir}"))
             .code(ErrorCode::LogDirInvalid)
@@ -101,38 +86,38 @@ fn known_dir<'a>(dirs: &'a [LogDirReport], broker: i32, dir: &str) -> Result<&'a
 pub(super) async fn plan_cordon(client: &Client, broker: i32, dir: &str, on: bool) -> Result<AdminChange, OpError> {
     let metadata = client.metadata(Some(&[])).await?;
     let dirs = client.log_dirs(broker).await?;
-    known_dir(&dirs, broker, dir)?;
-    let before = cordoned(client, broker).await?;
-    let list: Vec<&str> =
+    find_log_dir(&dirs, broker, dir)?;
+    let before = cordon_setting(client, broker).await?;
+    let old_list: Vec<&str> =
         before.as_deref().unwrap_or_default().split(',').map(str::trim).filter(|dir| !dir.is_empty()).collect();
-    let is_on = list.iter().any(|listed| *listed == dir || *listed == "*");
-    if is_on == on {
+    let is_listed = old_list.iter().any(|listed| *listed == dir || *listed == "*");
+    if is_listed == on {
         let state = if on { "already cordoned" } else { "not cordoned" };
         return Err(OpError::refused(format!("nothing to change: {dir} on broker {broker} is {state}")));
     }
-    if !on && list.contains(&"*") {
+    if !on && old_list.contains(&"*") {
         return Err(OpError::refused("all log dirs are cordoned with *, so a single one cannot be uncordoned").hint(
             "To uncordon all of them, run kafka-configs.sh --alter --entity-type brokers \
              --delete-config cordoned.log.dirs.",
         ));
     }
-    let mut wanted: Vec<&str> = list.into_iter().filter(|listed| *listed != dir).collect();
+    let mut new_list: Vec<&str> = old_list.into_iter().filter(|listed| *listed != dir).collect();
     if on {
-        wanted.push(dir);
+        new_list.push(dir);
     }
     let act = AdminAction::Cordon {
         broker,
         dir: dir.to_owned(),
         on,
-        value: (!wanted.is_empty()).then(|| wanted.join(",")),
+        value: (!new_list.is_empty()).then(|| new_list.join(",")),
         before,
     };
     Ok(AdminChange::lossless(metadata.cluster_id, act))
 }
 
 /// Returns the broker's own `cordoned.log.dirs`; `None` if none is set.
-pub(crate) async fn cordoned(client: &Client, broker: i32) -> Result<Option<String>, OpError> {
-    let entries = client.configs_of(ConfigResource::Broker(broker), &[CORDONED_LOG_DIRS]).await?;
+pub(crate) async fn cordon_setting(client: &Client, broker: i32) -> Result<Option<String>, OpError> {
+    let entries = client.resource_configs(ConfigResource::Broker(broker), &[CORDONED_LOG_DIRS]).await?;
     let entry = entries.get(CORDONED_LOG_DIRS).ok_or_else(|| {
         let text = format!("broker {broker} does not support {CORDONED_LOG_DIRS}: cordoning needs Kafka 4.3 or newer");
         let command = CommandLine::move_replica().partition(Placeholder::Partition).to(Placeholder::Dir);
@@ -159,7 +144,7 @@ pub(crate) async fn survey_and_plan_balance(
         return Err(OpError::refused(text).hint(format!("Wait for the move, or cancel it: {cancel}")));
     }
     // Brokers before 4.3 have no such setting.
-    let cordoned = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
+    let cordoned = cordon_setting(client, broker).await.ok().flatten().unwrap_or_default();
     let mut loads = Vec::new();
     let mut left_out = Vec::new();
     for dir in &dirs {
@@ -174,23 +159,23 @@ pub(crate) async fn survey_and_plan_balance(
         loads.push(DirLoad {
             dir: dir.path.clone(),
             volume: local_volume(dir),
-            free: dir.usable,
-            room: dir.total.zip(dir.usable).map(|(total, free)| VolumeBudget::of_size(total, free).move_room()),
+            free: dir.usable_bytes,
+            room: dir
+                .total_bytes
+                .zip(dir.usable_bytes)
+                .map(|(total, free)| VolumeBudget::of_size(total, free).move_room()),
             bytes: dir.replicas.iter().map(|replica| replica.bytes).sum(),
             movable,
         });
     }
     loads.order_by(|a, b| a.dir.cmp(&b.dir));
     let balance = Balance::plan(&loads, tolerance);
-    let moves = balance.moves.iter().map(|planned| {
-        let known = metadata.partitions.get(&planned.partition);
-        ReplicaMove {
-            partition: planned.partition.clone(),
-            from: planned.from.display().to_string(),
-            to: planned.to.display().to_string(),
-            bytes: planned.bytes,
-            replicas: known.map_or_default(|known| known.replicas.clone()),
-        }
+    let moves = balance.moves.iter().map(|planned| ReplicaMove {
+        partition: planned.partition.clone(),
+        from: planned.from.display().to_string(),
+        to: planned.to.display().to_string(),
+        bytes: planned.bytes,
+        replicas: metadata.partitions.get(&planned.partition).map_or_default(|state| state.replicas.clone()),
     });
     let moves: Vec<_> = moves.collect();
     let plan = (!moves.is_empty()).then(|| {
@@ -216,14 +201,14 @@ pub(crate) async fn plan_balance(
 }
 
 /// Identifies the volume of a log dir if it is on this host. The protocol does not say which dirs share a volume.
+/// A local path with the reported total size is taken to be the broker's.
 fn local_volume(dir: &LogDirReport) -> Option<String> {
-    let path = entered().on_host(&dir.path);
+    let path = entered_container().on_host(&dir.path);
     let total = VolumeSpace::of(&path).ok()?.total;
     let volume = Volume::of(&path).ok()?;
-    (dir.total == Some(total)).then(|| volume.identity())
+    (dir.total_bytes == Some(total)).then(|| volume.identity())
 }
 
-/// Returns the replicas of a broker, by log dir and partition.
 pub(in crate::ops::admin) fn replicas_by_dir(dirs: &[LogDirReport]) -> BTreeMap<(&Path, &TopicPartition), &DirReplica> {
     dirs.iter()
         .flat_map(|dir| dir.replicas.iter().map(|replica| ((dir.path.as_path(), &replica.partition), replica)))
@@ -233,7 +218,7 @@ pub(in crate::ops::admin) fn replicas_by_dir(dirs: &[LogDirReport]) -> BTreeMap<
 /// Refuses if a replica has left its log dir, or no longer fits into its destination.
 pub(in crate::ops::admin) async fn check_balance(client: &Client, planned: &ReplicaMoves) -> Result<(), OpError> {
     let dirs = client.log_dirs(planned.broker).await?;
-    let places = replicas_by_dir(&dirs);
+    let replicas = replicas_by_dir(&dirs);
     let stale = |text: String, code| {
         let hint = "Nothing was changed. Create the plan again.";
         Err(OpError::refused(text).code(code).hint(hint))
@@ -243,10 +228,10 @@ pub(in crate::ops::admin) async fn check_balance(client: &Client, planned: &Repl
         let from = Path::new(&replica_move.from);
         let to = Path::new(&replica_move.to);
         // An earlier apply of this plan has started or finished the move.
-        if places.contains_key(&(to, &replica_move.partition)) {
+        if replicas.contains_key(&(to, &replica_move.partition)) {
             continue;
         }
-        let Some(replica) = places.get(&(from, &replica_move.partition)) else {
+        let Some(replica) = replicas.get(&(from, &replica_move.partition)) else {
             let text = format!("{} is no longer in {}", replica_move.partition, replica_move.from);
             return stale(text, ErrorCode::PlanStale);
         };
@@ -254,7 +239,7 @@ pub(in crate::ops::admin) async fn check_balance(client: &Client, planned: &Repl
     }
     for (to, bytes) in arriving {
         let dir = dirs.iter().find(|dir| dir.path == to && dir.error.is_none());
-        if dir.is_none_or(|dir| dir.usable.is_some_and(|free| free < bytes)) {
+        if dir.is_none_or(|dir| dir.usable_bytes.is_some_and(|free| free < bytes)) {
             let text = format!("{} is offline or has too little free space", to.display());
             return stale(text, ErrorCode::NotEnoughSpace);
         }

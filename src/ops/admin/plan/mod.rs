@@ -1,26 +1,24 @@
 //! Turns a request into a plan for the running cluster. Planning only reads from the brokers.
-//!
-//! This file has the entry point, and the checks that all plans share.
 
 pub(crate) mod log_dirs;
 mod records;
 mod settings;
 
-use crate::client::{Alter, Client, ClientError};
+use crate::client::{AlterMode, Client, ClientError};
 use crate::ops::admin::apply::config_changes_of;
 use crate::ops::admin::cluster_admin::ClusterAdmin;
 use crate::ops::admin::{abort, keep};
-use crate::ops::leaders::{elect, reassignments, reset};
+use crate::ops::leaders::{elect, groups, reassignments};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{AdminChange, AdminPlan, AdminRequest, MoveLimits};
 
-pub(crate) use log_dirs::cordoned;
+pub(crate) use log_dirs::cordon_setting;
 pub(crate) use settings::{nothing_to_restore, saved_topic_changes, unreadable_changes};
 
-/// Makes the plan of a request, with its loss account.
+/// Makes the plan of a request, with the list of records that it deletes. `Several` holds config changes or deletions.
 pub(super) async fn plan_request(admin: ClusterAdmin<'_>, request: &AdminRequest) -> Result<AdminPlan, OpError> {
     let ClusterAdmin { context, client, .. } = admin;
-    let plan_of = |change| async move { validated(context, client, change).await.map(AdminPlan::from) };
+    let plan_of = |change| async move { finish_change(context, client, change).await.map(AdminPlan::from) };
     match request {
         AdminRequest::Configs { .. } | AdminRequest::Restore { .. } => {
             settings::plan_topic(context, client, request).await
@@ -47,8 +45,8 @@ pub(super) async fn plan_request(admin: ClusterAdmin<'_>, request: &AdminRequest
             plan_of(log_dirs::plan_balance(client, *broker, *tolerance, MoveLimits::default()).await?).await
         }
         AdminRequest::Elect(named) | AdminRequest::ElectBroker(_, named) => elect::plan(admin, request, named).await,
-        AdminRequest::ResetGroups(groups) => reset::plan(admin, request, groups, &[]).await,
-        AdminRequest::ResetCommits { groups, only } => reset::plan(admin, request, groups, only).await,
+        AdminRequest::ResetGroups(named) => groups::plan_reset(admin, request, named, &[]).await,
+        AdminRequest::ResetCommits { groups: named, only } => groups::plan_reset(admin, request, named, only).await,
         AdminRequest::CancelReassignments(named) => reassignments::plan(client, request, named).await,
         AdminRequest::KeepConfigs(_) | AdminRequest::KeepTopics(_) | AdminRequest::KeepQuota(_) => {
             keep::plan(admin, request).await
@@ -56,8 +54,9 @@ pub(super) async fn plan_request(admin: ClusterAdmin<'_>, request: &AdminRequest
     }
 }
 
-/// Adds the id of its topic to a change. The brokers validate a config change, without applying it.
-async fn validated(context: &Context, client: &Client, mut plan: AdminChange) -> Result<AdminChange, OpError> {
+/// Adds the topic's id to a change, and lets the brokers validate a config change without applying it. `restores` is
+/// the hash of the earlier change that this one undoes, and `made_anew` says that its topic was recreated since.
+async fn finish_change(context: &Context, client: &Client, mut plan: AdminChange) -> Result<AdminChange, OpError> {
     if plan.restores.is_some() {
         // The unreadable change may be newer than the one that this plan restores.
         plan.notes.extend(unreadable_changes(context));
@@ -65,13 +64,13 @@ async fn validated(context: &Context, client: &Client, mut plan: AdminChange) ->
     if let Some(topic) = plan.topic().map(str::to_owned) {
         let id = topic_id(client, &topic).await?;
         // If the topic id has changed, the saved values belong to a deleted topic of the same name.
-        let kept = saved_topic_changes(context, &topic).into_iter();
-        let mut kept = kept.filter(|kept| Some(&kept.hash) == plan.restores.as_ref());
-        plan.made_anew = kept.any(|kept| is_recreated(&kept.plan, id.as_ref()));
+        let saved = saved_topic_changes(context, &topic).into_iter();
+        let mut saved = saved.filter(|saved| Some(&saved.hash) == plan.restores.as_ref());
+        plan.made_anew = saved.any(|saved| is_recreated(&saved.plan, id.as_ref()));
         plan.topic_id = id;
     }
     if let Some((resource, changes)) = config_changes_of(&plan.act) {
-        let checked = client.alter_configs(&resource, &changes, Alter::Validate).await;
+        let checked = client.alter_configs(&resource, &changes, AlterMode::ValidateOnly).await;
         checked.map_err(|error| match error {
             ClientError::Refused { .. } => OpError::refused(error.in_one_line())
                 .code(ErrorCode::RequestRejected)

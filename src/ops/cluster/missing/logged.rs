@@ -19,12 +19,12 @@ use crate::engine::{EngineError, LossStore, read_accepted_losses};
 use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::host::candidate::real_path;
-use crate::host::last_run::{logged_dirs, server_logs};
+use crate::host::last_run::{log_dirs_as_logged, server_logs};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::observe::server_log::{LoggedCause, LoggedCreation, LoggedLoss};
+use crate::observe::server_log::{LoggedCreation, LoggedLoss, LoggedLossCause};
 use crate::ops::startup::last_stop::may_have_log;
 use crate::ops::{Context, OpError};
-use crate::plan::loss::{AcceptedKind, AcceptedLoss, Holders, LossCause, LossEntry, OtherCopies, RecordState};
+use crate::plan::loss::{AcceptedKind, AcceptedLoss, LossCause, LossEntry, OtherCopies, RecordState, ReplicaHolders};
 use crate::plan::preflight::{Problem, ProblemKind, not_checked};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::{CommandLine, Order, Uuid};
@@ -47,7 +47,7 @@ enum Since {
 /// Returns what `read` finds in this broker's server logs, or else what `of_journal` finds in its unit's journal.
 ///
 /// The check of the last stop reports a log that cannot be read.
-fn search<T>(host: &Host, read: fn(&Path) -> std::io::Result<Vec<T>>, of_journal: fn(&str) -> Vec<T>) -> Vec<T> {
+fn search_logs<T>(host: &Host, read: fn(&Path) -> std::io::Result<Vec<T>>, of_journal: fn(&str) -> Vec<T>) -> Vec<T> {
     if !may_have_log(host) {
         return Vec::new();
     }
@@ -60,18 +60,18 @@ fn search<T>(host: &Host, read: fn(&Path) -> std::io::Result<Vec<T>>, of_journal
 
 /// Returns the names of the partitions whose dirs this broker has created, according to its server log.
 pub(super) fn created_partitions(host: &Host) -> BTreeSet<String> {
-    let ours = logged_dirs(host);
-    let mut created = search(host, LoggedCreation::read, LoggedCreation::of_journal);
-    created.retain(|creation| Path::new(&creation.dir).parent().is_some_and(|dir| ours.contains(&real_path(dir))));
+    let own_dirs = log_dirs_as_logged(host);
+    let mut created = search_logs(host, LoggedCreation::read, LoggedCreation::of_journal);
+    created.retain(|creation| Path::new(&creation.dir).parent().is_some_and(|dir| own_dirs.contains(&real_path(dir))));
     created.into_iter().map(|creation| creation.partition).collect()
 }
 
 /// Returns what the startups of this broker have deleted: the losses in its server log, and the `stored` ones.
 fn all_losses(host: &Host, stored: &[StoredLoss]) -> Vec<LoggedLoss> {
-    let mut losses = search(host, LoggedLoss::read, LoggedLoss::of_journal);
+    let mut losses = search_logs(host, LoggedLoss::read, LoggedLoss::of_journal);
     if !losses.is_empty() {
-        let ours = logged_dirs(host);
-        losses.retain(|loss| ours.contains(&real_path(Path::new(&loss.dir))));
+        let own_dirs = log_dirs_as_logged(host);
+        losses.retain(|loss| own_dirs.contains(&real_path(Path::new(&loss.dir))));
     }
     for StoredLoss { topic_id, loss } in stored {
         if topic_id.zip(topic_id_of(host, loss)).is_none_or(|(then, now)| then == now) {
@@ -107,7 +107,7 @@ pub(crate) fn store_losses(context: &Context, host: &Host) -> Result<(), OpError
 }
 
 /// Adds a problem and a loss to `found` for each logged truncation, as in the table at the top of this file.
-pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecords) {
+pub(super) fn report_logged_losses(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecords) {
     let stored = stored_losses(host.context(), host).unwrap_or_else(|error| {
         let text = format!("The losses of earlier startups were not all checked: {error}.");
         found.problems.push(not_checked(text).next("Restore that file, or delete it to give up its evidence."));
@@ -117,40 +117,42 @@ pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecord
     if losses.is_empty() {
         return;
     }
-    let holders = host.holders();
+    let holders = host.holders_lookup();
     for dir in &plan.log_dirs {
         let accepted = read_accepted_losses(host.disk(), &dir.path);
         let served = dir.partitions.iter().filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
         let logs: HashMap<_, _> = served.map(|log| (&log.dir_name, log)).collect();
         for loss in &losses {
             let Some(log) = logs.get(&loss.partition) else { continue };
-            let (Some(partition), Some(since)) = (&log.topic_partition, since(loss, log)) else { continue };
+            let (Some(partition), Some(since)) = (&log.topic_partition, log_since_loss(loss, log)) else { continue };
             let acceptance = AcceptedLoss {
                 kind: AcceptedKind::Logged,
                 partition: loss.partition.clone(),
                 offset: loss.first_offset,
                 stamp: loss.time.0,
             };
-            let entry = LossEntry { accepted: accepted.covers(&acceptance), ..entry(loss, since, &holders(partition)) };
-            found.logged.push((dir.path.clone(), acceptance));
+            let entry =
+                LossEntry { accepted: accepted.covers(&acceptance), ..loss_entry(loss, since, &holders(partition)) };
+            found.logged_acceptances.push((dir.path.clone(), acceptance));
             let is_settled = since == Since::Grown && (entry.accepted || entry.other_copies == OtherCopies::Proved);
-            // Until the checkpoints are lowered, the scan reports the loss, and can count its records.
+            // While the checkpointed high watermark is above the log end offset, the scan reports this loss itself.
             let is_reported = since == Since::Unchanged
                 && log.findings.iter().any(|finding| finding.code == FindingCode::EndBelowHighWatermark);
             if is_settled || is_reported {
                 continue;
             }
-            let problem = Problem::of_finding(&finding(loss, since, &entry), Some(&dir.path));
+            let problem = Problem::from_finding(&loss_finding(loss, since, &entry), Some(&dir.path));
             found.problems.push(problem.kind(ProblemKind::Other("logged_loss")).partition(&loss.partition));
             found.losses.push(entry);
         }
     }
 }
 
-/// Returns `None` if the partition was restored, or if the place of the truncation is no longer part of it.
-fn since(loss: &LoggedLoss, log: &PartitionPlan) -> Option<Since> {
+/// Returns what has become of `log` since `loss`. It is `None` if the partition was restored, or if the place of the
+/// truncation is no longer part of it.
+fn log_since_loss(loss: &LoggedLoss, log: &PartitionPlan) -> Option<Since> {
     let active = log.segments.last()?;
-    // A listing shows the log end offset only if the active segment is empty.
+    // If the batches were not read, the log end offset is known only if the active segment is empty.
     let end = log.log_end_offset.or((active.bytes == 0).then_some(active.base_offset));
     if end == Some(loss.first_offset) {
         return Some(Since::Unchanged);
@@ -160,8 +162,9 @@ fn since(loss: &LoggedLoss, log: &PartitionPlan) -> Option<Since> {
     (has_segment && may_have_grown).then_some(Since::Grown)
 }
 
-fn entry(loss: &LoggedLoss, since: Since, holders: &Holders) -> LossEntry {
-    // An entry with a first offset and no last one would include the new records.
+fn loss_entry(loss: &LoggedLoss, since: Since, holders: &ReplicaHolders) -> LossEntry {
+    // The last lost offset is unknown, so only the first is looked up on the leader (`Proved` if it has it). A grown
+    // log gets no first offset either, because an open range would include the new records.
     let first = (since == Since::Unchanged).then_some(loss.first_offset);
     LossEntry {
         other_copies: holders.copies_of_lost_tail(loss.first_offset, loss.first_offset.plus(1)),
@@ -169,11 +172,11 @@ fn entry(loss: &LoggedLoss, since: Since, holders: &Holders) -> LossEntry {
     }
 }
 
-fn finding(loss: &LoggedLoss, since: Since, entry: &LossEntry) -> Finding {
+fn loss_finding(loss: &LoggedLoss, since: Since, entry: &LossEntry) -> Finding {
     let how = match loss.cause {
-        LoggedCause::EmptiedSegment => "emptied a segment",
-        LoggedCause::CorruptBatch => "truncated the log at a corrupt batch",
-        LoggedCause::LaterSegments => "deleted the segments after a damaged one",
+        LoggedLossCause::EmptiedSegment => "emptied a segment",
+        LoggedLossCause::CorruptBatch => "truncated the log at a corrupt batch",
+        LoggedLossCause::LaterSegments => "deleted the segments after a damaged one",
     };
     let accept = CommandLine::accept_loss();
     let (severity, effect, next) = match since {
@@ -200,5 +203,5 @@ fn finding(loss: &LoggedLoss, since: Since, entry: &LossEntry) -> Finding {
         return finding;
     }
     let finding = finding.loses(0, None);
-    if entry.accepted { finding.accepted() } else { finding }
+    if entry.accepted { finding.with_loss_accepted() } else { finding }
 }

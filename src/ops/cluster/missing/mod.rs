@@ -2,7 +2,8 @@
 //!
 //! The check before a start adds the result to its verdict. `removed_segments` finds segments that were deleted by
 //! hand, and `lost_ends` finds log dirs that lack their newest records. `logged` finds what earlier startups have
-//! truncated, and `replicas` finds missing partition dirs.
+//! truncated, and `replicas` finds missing partition dirs. A log dir is *old* if it is older than the broker's last
+//! run, as after a restore from a snapshot. A consumer group's *commit* beyond a log end can show lost records too.
 
 pub(crate) mod logged;
 mod lost_ends;
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::host::{Host, HostAccess, Network};
+use crate::host::{Host, HostAccess, NetworkAccess};
 use crate::metadata::MetadataImage;
 use crate::ops::Context;
 use crate::ops::check::rule_facts;
@@ -23,11 +24,11 @@ use crate::ops::offline::repeated_options;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{AcceptedLoss, LossEntry};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
-use crate::present::leaders::brokers;
+use crate::present::leaders::brokers_text;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{CommandLine, LeaderEpoch, Offset, TopicPartition};
 
-/// The time for all requests of one kind.
+/// The total time that one search in a submodule waits for the brokers' answers.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The part of a report that comes from comparing the disk with the cluster.
@@ -42,11 +43,11 @@ pub(crate) struct MissingRecords {
     /// The partitions in `problems` whose log end an operator has accepted.
     pub(crate) accepted_ends: BTreeSet<String>,
     /// For each loss in the server log, the log dir and the entry that would record the operator's acceptance of it.
-    pub(crate) logged: Vec<(PathBuf, AcceptedLoss)>,
+    pub(crate) logged_acceptances: Vec<(PathBuf, AcceptedLoss)>,
 }
 
 /// This host's broker, which holds the replicas that are compared with the cluster.
-struct Holder<'a> {
+struct LocalBroker<'a> {
     id: i32,
     context: &'a Context,
     host: &'a Host,
@@ -54,7 +55,7 @@ struct Holder<'a> {
 }
 
 /// A partition dir that Kafka will serve, with the newest metadata about it.
-struct Replica<'a> {
+struct AssignedReplica<'a> {
     dir: &'a LogDirFacts,
     log: &'a PartitionFacts,
     partition: &'a TopicPartition,
@@ -65,8 +66,7 @@ struct Replica<'a> {
 }
 
 impl MissingRecords {
-    /// Runs every search. `plan` predicts the startup, and commits are compared only with the log ends that it has
-    /// read.
+    /// Runs every search. `plan` predicts the startup, and commits are compared only with the log ends in it.
     pub(crate) fn find(
         context: &Context,
         host: &Host,
@@ -85,8 +85,8 @@ impl MissingRecords {
         found
     }
 
-    /// Works like `find`, but reads the groups' commits only if a log dir is older than the broker's last run.
-    /// Otherwise they give only warnings, and `awaits_commits` tells the caller to run `by_commits` later.
+    /// Works like `find`, but reads the groups' commits only if a log dir is old. Otherwise they give only warnings, so
+    /// `awaits_commits` tells the caller to run `by_commits` later, if the cluster or the disk can supply them.
     pub(crate) fn for_verdict(
         context: &Context,
         host: &Host,
@@ -95,13 +95,14 @@ impl MissingRecords {
         last_stop: Option<&LastStop>,
     ) -> Self {
         if !host.broker_state.is_down() {
-            return Self::while_running(context, host, facts).unwrap_or_default();
+            return Self::find_while_running(context, host, facts).unwrap_or_default();
         }
         let mut found = Self::search(context, host, facts, |broker, replicas, found| {
             removed_segments::report_removed_head(broker, replicas, found);
             removed_segments::report_removed_middle(broker, replicas, found);
             let old = lost_ends::report_old_dirs(broker, replicas, last_stop, found);
             if old.is_empty() {
+                // A log dir may still lack records that this broker wrote as leader and that the new leader has.
                 let problem_of = |dir| lost_ends::own_writes_problem(broker, dir, replicas, plan?);
                 found.problems.extend(facts.dirs.iter().filter_map(problem_of));
                 found.awaits_commits = host.has_cluster_answer() || !host.skips_batches();
@@ -110,25 +111,22 @@ impl MissingRecords {
             }
         });
         if let Some(plan) = plan {
-            logged::report(host, plan, &mut found);
+            logged::report_logged_losses(host, plan, &mut found);
         }
         found
     }
 
-    /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
-    fn while_running(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Self> {
-        facts.logs().find(|(_, log)| removed_segments::is_suspect(log))?;
-        let search = |host: &Host| {
-            Self::search(context, host, facts, |broker, replicas, found| {
-                removed_segments::report_removed_head(broker, replicas, found);
-            })
-        };
+    /// Finds the followers without their oldest segments. It reads the metadata log only if epochs suggest a gap.
+    fn find_while_running(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Self> {
+        if !facts.logs().any(|(_, log)| removed_segments::has_epochs_before_first_segment(log)) {
+            return None;
+        }
+        let search = |host: &Host| Self::search(context, host, facts, removed_segments::report_removed_head);
         if host.topics().image.is_some() {
             return Some(search(host));
         }
-        let network = if host.has_cluster_answer() { Network::Peers } else { Network::ZooKeeper };
-        let read = host.reopen(HostAccess { network, ..HostAccess::METADATA }).ok()?;
-        Some(search(&read))
+        let network = if host.has_cluster_answer() { NetworkAccess::Peers } else { NetworkAccess::ZooKeeper };
+        Some(search(&host.reopen(HostAccess { network, ..HostAccess::METADATA }).ok()?))
     }
 
     /// Warns of the commits beyond a log end, where no log dir is known to be old.
@@ -152,21 +150,20 @@ impl MissingRecords {
                 lost_ends::report_commits_beyond_end(broker, replicas, plan, &old, found);
             }
         });
-        logged::report(host, plan, &mut found);
+        logged::report_logged_losses(host, plan, &mut found);
         found.losses
     }
 
-    fn add_compared_gap(&mut self, replica: &Replica<'_>, segment: Offset) {
+    fn add_compared_gap(&mut self, replica: &AssignedReplica<'_>, segment: Offset) {
         self.compared_gaps.insert((replica.log.dir_name.clone(), segment_file_name(segment, FileKind::Log)));
     }
 
-    /// Calls `report` with this broker and its assigned replicas. It finds nothing if the broker's state or id is
-    /// unknown.
+    /// Calls `report` with this broker and its assigned replicas. It finds nothing if its state or id is unknown.
     fn search(
         context: &Context,
         host: &Host,
         facts: &StartupFacts,
-        report: impl for<'a> FnOnce(&Holder<'a>, &[Replica<'a>], &mut Self),
+        report: impl for<'a> FnOnce(&LocalBroker<'a>, &[AssignedReplica<'a>], &mut Self),
     ) -> Self {
         let mut found = Self::default();
         if !host.broker_state.is_down() && !host.broker_state.is_running() {
@@ -175,16 +172,16 @@ impl MissingRecords {
         let Some(id) = host.node_id() else {
             return found;
         };
-        let broker = Holder { id, context, host, facts };
-        let replicas: Vec<_> = facts.logs().filter_map(|(dir, log)| broker.replica(dir, log)).collect();
+        let broker = LocalBroker { id, context, host, facts };
+        let replicas: Vec<_> = facts.logs().filter_map(|(dir, log)| broker.assigned_replica(dir, log)).collect();
         report(&broker, &replicas, &mut found);
         found
     }
 }
 
-impl<'a> Holder<'a> {
+impl<'a> LocalBroker<'a> {
     /// Returns `None` for a dir that the metadata does not assign to this broker.
-    fn replica(&self, dir: &'a LogDirFacts, log: &'a PartitionFacts) -> Option<Replica<'a>> {
+    fn assigned_replica(&self, dir: &'a LogDirFacts, log: &'a PartitionFacts) -> Option<AssignedReplica<'a>> {
         let partition = log.current_partition()?;
         let (topic_id, assigned, isr, leader, leader_epoch) = if let Some(cluster) = self.host.cluster() {
             let state = cluster.metadata.partitions.get(partition)?;
@@ -199,9 +196,10 @@ impl<'a> Holder<'a> {
         let ours = log.topic_id();
         let is_same_topic = ours.zip(topic_id).is_none_or(|(ours, id)| ours == id);
         let is_assigned = is_same_topic && assigned.contains(&self.id);
-        is_assigned.then_some(Replica { dir, log, partition, assigned, isr, leader, leader_epoch })
+        is_assigned.then_some(AssignedReplica { dir, log, partition, assigned, isr, leader, leader_epoch })
     }
 
+    /// Returns this host's metadata. For a running broker, it may come from the topic settings, if they are undamaged.
     fn image(&self) -> Option<&'a MetadataImage> {
         let topics = self.host.topics();
         let is_usable = self.host.broker_state.is_running() && topics.damage.is_none();
@@ -214,31 +212,31 @@ impl<'a> Holder<'a> {
     }
 
     /// Returns how a replica gets back the records that Kafka does not fetch again.
-    fn refetch_advice(&self, replica: &Replica<'_>) -> String {
+    fn refetch_advice(&self, replica: &AssignedReplica<'_>) -> String {
         let options = repeated_options(self.context);
         let preflight = CommandLine::preflight().with(&options);
         let partition = replica.partition;
+        if self.host.broker_state.is_running() {
+            return format!("Stop the broker before it becomes leader, then run {preflight}.");
+        }
         match self.host.cluster() {
-            _ if self.host.broker_state.is_running() => {
-                format!("Stop the broker before it becomes leader, then run {preflight}.")
-            }
-            Some(cluster) if cluster.proof(partition).is_some() => format!(
+            Some(cluster) if cluster.copy_proof(partition).is_some() => format!(
                 "Refetch the replica: {}",
                 CommandLine::recover().decide(format!("{partition}=set-aside")).with(&options)
             ),
-            Some(cluster) if cluster.leaders.contains_key(partition) => {
+            Some(cluster) if cluster.leader_copies.contains_key(partition) => {
                 "Check again once this broker is out of the ISR, or copy the missing segments from another replica."
                     .to_owned()
             }
             _ => format!(
                 "Start {} first, then check with {preflight} whether the leader has the missing records.",
-                brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))
+                brokers_text(replica.assigned.iter().copied().filter(|id| *id != self.id))
             ),
         }
     }
 
     /// Checks whether no other broker is in sync, so that Kafka may continue the log from this replica's end.
-    fn is_last_in_sync(&self, replica: &Replica<'_>) -> bool {
+    fn is_last_in_sync(&self, replica: &AssignedReplica<'_>) -> bool {
         replica.assigned == [self.id] || replica.isr == [self.id]
     }
 }

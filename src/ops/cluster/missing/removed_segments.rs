@@ -1,17 +1,17 @@
 //! Finds the replicas that lack segments which their leader has: the oldest ones, or some between two others.
 //!
 //! A follower never fetches below its own end, so such a replica rejoins the ISR as it is. Once a replica without its
-//! oldest segments leads, the others adopt its log start offset. When Kafka deletes segments, it also moves the first
-//! leader epoch, which `rm` does not.
+//! oldest segments (its *head*) leads, the others adopt its log start offset. When Kafka deletes segments, it also
+//! moves the start of the first leader epoch. `rm` does not, so an earlier epoch start suggests a removal by hand.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::{Holder, MissingRecords, Replica, TIMEOUT};
-use crate::check::gaps::{ComparedGap, OnLeader};
-use crate::client::FirstSince;
+use super::{AssignedReplica, LocalBroker, MissingRecords, TIMEOUT};
+use crate::check::gaps::{ComparedGap, GapOnLeader};
+use crate::client::TimeSearchResult;
 use crate::disk::{RealStorage, Storage};
 use crate::engine::{last_timed_offset, read_epochs};
 use crate::format::file_name::{
@@ -25,8 +25,8 @@ use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The offsets `first..end`, which a replica lacks before its first segment.
-struct Head<'a> {
-    replica: &'a Replica<'a>,
+struct MissingHead<'a> {
+    replica: &'a AssignedReplica<'a>,
     first: Offset,
     end: Offset,
     /// The running leader, which has them.
@@ -39,29 +39,31 @@ struct Head<'a> {
     written_before: i64,
 }
 
-impl<'a> Head<'a> {
+impl<'a> MissingHead<'a> {
     /// Returns the offsets that `replica` lacks before its first segment, or `None` if size retention, compaction or
     /// tiered storage can explain that. The offsets below the `checkpointed` log start were deleted on purpose.
-    fn of(
-        broker: &Holder<'_>,
-        replica: &'a Replica<'a>,
+    fn find(
+        broker: &LocalBroker<'_>,
+        replica: &'a AssignedReplica<'a>,
         checkpointed: Offset,
         config: &EffectiveConfig,
     ) -> Option<Self> {
         let segment = *replica.log.segments().first()?;
         let end = segment.base_offset;
-        let leader = broker.host.cluster().and_then(|cluster| cluster.leaders.get(replica.partition));
-        let recorded = first_epoch_start(replica.log);
-        let first = leader.map(|leader| leader.local_start).or(recorded)?.max(checkpointed);
+        let leader = broker.host.cluster().and_then(|cluster| cluster.leader_copies.get(replica.partition));
+        let epochs_start = first_epoch_start(replica.log);
+        let first = leader.map(|leader| leader.local_start).or(epochs_start)?.max(checkpointed);
         if first >= end {
             return None;
         }
-        let is_removed = recorded.is_some_and(|start| start < end);
-        let (settings, invalid) = config.of(&replica.partition.topic);
-        let is_known = invalid.is_none() && config.has_server_properties() && broker.image().is_some();
+        let is_removed = epochs_start.is_some_and(|start| start < end);
+        let (settings, invalid) = config.for_topic(&replica.partition.topic);
+        let are_settings_known = invalid.is_none() && config.has_server_properties() && broker.image().is_some();
         let policy = settings.cleanup_policy.value;
-        // A follower also deletes segments to restart at its leader's log start, and a running broker's files move.
-        let only_compacts = is_known
+        // `only_compacts` means that only the cleaner can have deleted segments. The leader must be known, because a
+        // follower also deletes segments to restart at its leader's log start. The broker must be down, so that its
+        // files do not change.
+        let only_compacts = are_settings_known
             && policy.compacts()
             && !policy.deletes()
             && (leader.is_some() || replica.assigned.len() == 1)
@@ -69,33 +71,34 @@ impl<'a> Head<'a> {
         if is_kafka_at_work(broker, replica, first, end, only_compacts) {
             return None;
         }
-        let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
-        let is_over_size = limit(settings.retention_bytes.value)
+        let active_limit = |value: i64| (are_settings_known && policy.deletes() && value >= 0).then_some(value);
+        // A size limit explains the gap, unless the epochs suggest a removal and the log is below that limit.
+        let is_over_size = active_limit(settings.retention_bytes.value)
             .is_some_and(|bytes| !is_removed || replica.log.bytes() >= bytes.unsigned_abs());
         let is_tiered =
             settings.remote_storage_enable.value || leader.is_some_and(|leader| leader.log_start < leader.local_start);
-        // Each replica applies its own retention, so a later start alone proves nothing.
-        let may_be_kafka = !is_removed && (!is_known || policy.compacts());
+        // Each replica deletes and compacts on its own, so a later start than the leader's proves nothing by itself.
+        let may_be_kafka = !is_removed && (!are_settings_known || policy.compacts());
         (!is_over_size && !is_tiered && !may_be_kafka).then(|| Self {
             replica,
             first,
             end,
             leader: leader.map(|leader| leader.leader),
             is_removed,
-            kept_since: limit(settings.retention_ms.value)
+            kept_since: active_limit(settings.retention_ms.value)
                 .map(|millis| broker.facts.now.0.saturating_sub(millis).max(0)),
             written_before: segment.mtime_ns / 1_000_000,
         })
     }
 
     /// Lists the dir again, and checks that the running broker was not just deleting these segments itself.
-    fn is_settled(&self) -> bool {
+    fn is_confirmed(&self) -> bool {
         let log = self.replica.log;
         let was_listed = |name: &str| log.entries.iter().any(|file| file.name == name);
         is_still_removed(&self.replica.dir.path.join(&log.dir_name), self.end, was_listed)
     }
 
-    fn problem(&self, broker: &Holder<'_>) -> Problem {
+    fn problem(&self, broker: &LocalBroker<'_>) -> Problem {
         let first = self.first;
         let last = self.end.plus(-1);
         let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
@@ -114,7 +117,8 @@ impl<'a> Head<'a> {
             .dir(&self.replica.dir.path)
             .partition(&self.replica.log.dir_name)
             .next(next);
-        (problem.kind, problem.finding.offset) = (kind, Some(first));
+        problem.kind = kind;
+        problem.finding.offset = Some(first);
         problem
     }
 
@@ -130,28 +134,35 @@ impl<'a> Head<'a> {
 }
 
 /// Reports the replicas that lack their oldest segments, although retention would have kept some of those records.
-pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
+pub(super) fn report_removed_head(
+    broker: &LocalBroker<'_>,
+    replicas: &[AssignedReplica<'_>],
+    found: &mut MissingRecords,
+) {
     let config = EffectiveConfig::in_effect(broker.host, broker.host.topics());
     let starts = broker.checkpoints(LOG_START_CHECKPOINT);
     let is_down = broker.host.broker_state.is_down();
     let heads = replicas
         .iter()
-        // Under a running leader, the other replicas have deleted the records already.
+        // While the broker runs, only followers are checked. If it leads, the others have adopted its log start offset.
         .filter(|replica| is_down || replica.assigned.len() > 1 && replica.leader != Some(broker.id))
         .filter_map(|replica| {
             let start = starts.get(replica.dir.path.as_path()).and_then(|all| all.get(replica.partition));
-            Head::of(broker, replica, start.unwrap_or_default(), &config)
+            MissingHead::find(broker, replica, start.unwrap_or_default(), &config)
         });
     let heads: Vec<_> = heads.collect();
-    let first_kept = first_kept(broker, &heads).unwrap_or_default();
+    let first_kept = ask_first_kept(broker, &heads).unwrap_or_default();
     for head in &heads {
-        let is_kept = match (head.kept_since, first_kept.get(head.replica.partition)) {
+        // The leader's first unexpired offset decides. Without a clear answer, the missing records may be unexpired
+        // only if the segment after them is.
+        let retention_keeps_some = match (head.kept_since, first_kept.get(head.replica.partition)) {
             (None, _) => true,
-            (_, Some(FirstSince::At(first) | FirstSince::NoLaterThan(first))) if *first < head.end => true,
-            (_, Some(FirstSince::At(_) | FirstSince::AllOlder)) => false,
+            (_, Some(TimeSearchResult::At(first) | TimeSearchResult::NoLaterThan(first))) if *first < head.end => true,
+            (_, Some(TimeSearchResult::At(_) | TimeSearchResult::AllOlder)) => false,
             (Some(since), _) => head.is_removed && head.written_before >= since,
         };
-        if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
+        let is_confirmed_while_running = || head.is_removed && broker.image().is_some() && head.is_confirmed();
+        if retention_keeps_some && (is_down || is_confirmed_while_running()) {
             found.add_compared_gap(head.replica, head.first);
             found.problems.push(head.problem(broker));
             if is_down {
@@ -162,7 +173,10 @@ pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>],
 }
 
 /// Asks the leaders for their first offsets that are within `retention.ms`.
-fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, FirstSince>> {
+fn ask_first_kept(
+    broker: &LocalBroker<'_>,
+    heads: &[MissingHead<'_>],
+) -> Option<BTreeMap<TopicPartition, TimeSearchResult>> {
     let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for head in heads {
         if let Some(key) = head.leader.zip(head.kept_since) {
@@ -173,11 +187,11 @@ fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicP
     if requests.is_empty() {
         return None;
     }
-    cluster.ask_again(|client| async move {
+    cluster.query_again(|client| async move {
         let ask = async {
             let mut kept = BTreeMap::new();
             for ((leader, since), partitions) in requests {
-                kept.extend(client.first_since(leader, Timestamp(since), &partitions).await.unwrap_or_default());
+                kept.extend(client.search_by_time(leader, Timestamp(since), &partitions).await.unwrap_or_default());
             }
             kept
         };
@@ -197,13 +211,14 @@ fn is_still_removed(dir: &Path, end: Offset, was_listed: impl Fn(&str) -> bool) 
         && read_epochs(&RealStorage, dir).first().is_some_and(|epoch| epoch.start_offset < end)
 }
 
-/// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
+/// Checks whether Kafka was replacing a segment before `end` (`.log.swap`), or deleting one that has offsets of
+/// `first..end` (`.log.deleted`).
 ///
-/// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
-/// `end`, the earlier `.deleted` files of a log that `only_compacts` explain no gap.
+/// If the log `only_compacts` and the cleaner has also replaced the segment at `end`, earlier `.deleted` files do not
+/// count. The cleaner works from the oldest segment on and keeps its base offset, so they cannot explain a gap.
 fn is_kafka_at_work(
-    broker: &Holder<'_>,
-    replica: &Replica<'_>,
+    broker: &LocalBroker<'_>,
+    replica: &AssignedReplica<'_>,
     first: Offset,
     end: Offset,
     only_compacts: bool,
@@ -233,7 +248,7 @@ fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Opti
 }
 
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
-pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
+pub(super) fn has_epochs_before_first_segment(log: &PartitionFacts) -> bool {
     let base = log.segments().first().map(|segment| segment.base_offset);
     first_epoch_start(log).is_some_and(|start| Some(start) < base)
 }
@@ -243,17 +258,22 @@ fn first_epoch_start(log: &PartitionFacts) -> Option<Offset> {
 }
 
 /// Reports the offsets that replicas lack between two of their segments, compared with their leaders.
-pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
+pub(super) fn report_removed_middle(
+    broker: &LocalBroker<'_>,
+    replicas: &[AssignedReplica<'_>],
+    found: &mut MissingRecords,
+) {
     let config = EffectiveConfig::in_effect(broker.host, broker.host.topics());
     let cleaned = broker.checkpoints(CLEANER_CHECKPOINT);
     let mut gaps = Vec::new();
-    for replica in
-        replicas.iter().filter(|replica| !replica.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(replica))
-    {
+    let with_gaps = replicas.iter().filter(|replica| !replica.log.gaps.gaps.is_empty());
+    for replica in with_gaps.filter(|replica| !broker.is_last_in_sync(replica)) {
         let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|checkpoint| checkpoint.get(replica.partition));
         let emptied = replica.log.emptied_segments();
+        // Skip a gap at the log's start, one that compaction may have made, and one of a segment that has lost all its
+        // records, which has a finding of its own.
         let inner = replica.log.gaps.gaps.iter().filter(|gap| {
-            gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|segment| segment.0 != gap.from)
+            gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|(base, _)| *base != gap.from)
         });
         gaps.extend(inner.map(|gap| (replica, *gap)));
     }
@@ -263,8 +283,8 @@ pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>
             log_dir: &replica.dir.path,
             dir_name: &replica.log.dir_name,
             gap,
-            on_leader: answers.next().unwrap_or(OnLeader::Unknown),
-            is_compacted: config.of(&replica.partition.topic).0.cleanup_policy.value.compacts(),
+            on_leader: answers.next().unwrap_or(GapOnLeader::Unknown),
+            is_compacted: config.for_topic(&replica.partition.topic).0.cleanup_policy.value.compacts(),
         };
         if let Some(problem) = compared.problem() {
             found.problems.push(problem.next(broker.refetch_advice(replica)));
@@ -275,30 +295,30 @@ pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>
 }
 
 /// Returns for each gap whether the leader has records in it. It fetches one batch for each.
-fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<OnLeader>> {
+fn ask_leaders(broker: &LocalBroker<'_>, gaps: &[(&AssignedReplica<'_>, OffsetGap)]) -> Option<Vec<GapOnLeader>> {
     let cluster = broker.host.cluster()?;
     if gaps.is_empty() {
         return None;
     }
-    cluster.ask_again(|client| async move {
+    cluster.query_again(|client| async move {
         let deadline = Instant::now() + TIMEOUT;
         let mut answers = Vec::new();
         for (replica, gap) in gaps {
             let ask = async {
-                let copy = cluster.leaders.get(replica.partition)?;
+                let copy = cluster.leader_copies.get(replica.partition)?;
                 let from = gap.from.max(copy.log_start);
                 if from >= gap.to {
-                    return Some(OnLeader::Nothing);
+                    return Some(GapOnLeader::Nothing);
                 }
                 let fetch = client.fetch_uncommitted(copy.leader, replica.partition, from, 1);
                 let batch = BatchHeader::decode(&timeout_at(deadline, fetch).await.ok()?.ok()?.records)?;
                 if batch.base_offset >= gap.to {
-                    return Some(OnLeader::Nothing);
+                    return Some(GapOnLeader::Nothing);
                 }
                 // An empty batch says nothing about the rest of the gap.
-                (batch.records_count > 0).then_some(OnLeader::Records)
+                (batch.records_count > 0).then_some(GapOnLeader::Records)
             };
-            answers.push(ask.await.unwrap_or(OnLeader::Unknown));
+            answers.push(ask.await.unwrap_or(GapOnLeader::Unknown));
         }
         answers
     })

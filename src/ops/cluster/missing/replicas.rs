@@ -7,7 +7,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::logged::created_partitions;
-use crate::engine::CommitReach;
+use crate::engine::CommitReadExtent;
 use crate::format::quantity::{counted, short_list};
 use crate::host::Host;
 use crate::host::ports::is_dedicated_controller;
@@ -18,8 +18,7 @@ use crate::plan::preflight::{
 };
 use crate::terms::{Offset, TopicPartition, Uuid};
 
-/// How many partitions a message names.
-const MAX_NAMED: usize = 5;
+const MAX_NAMED_PARTITIONS: usize = 5;
 const RESTORE: &str =
     "Put the partition dirs back into a log dir. If they are lost, starting the broker gives up their records.";
 
@@ -27,7 +26,7 @@ const RESTORE: &str =
 pub(crate) struct MissingReplica {
     pub(crate) partition: TopicPartition,
     absence: Absence,
-    standing: Standing,
+    isr: IsrPosition,
 }
 
 /// What the witnesses say about a missing directory.
@@ -35,7 +34,8 @@ pub(crate) struct MissingReplica {
 enum Absence {
     /// Its log dir is gone.
     DroppedLogDir,
-    /// It had records, or it was created after the last checkpoint, which would have counted them.
+    /// A witness shows that it had records, or that Kafka created it after the last checkpoint, so it may have had
+    /// some.
     Removed,
     /// The partition is not new, but nothing shows records in it.
     MaybeEmpty,
@@ -45,7 +45,7 @@ enum Absence {
 
 /// The place of a replica in the ISR that this broker last knew.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Standing {
+enum IsrPosition {
     /// No other replica is in sync.
     Sole,
     InSync,
@@ -55,31 +55,32 @@ enum Standing {
 impl MissingReplica {
     /// Checks whether its records are lost if the broker starts without it.
     pub(crate) fn is_lost(&self) -> bool {
-        self.standing == Standing::Sole && self.is_proved()
+        self.isr == IsrPosition::Sole && self.is_proved()
     }
 
-    /// Checks whether it belongs in the loss account.
-    pub(crate) fn is_accountable(&self, host: &Host) -> bool {
-        match self.standing {
-            Standing::Sole => self.absence != Absence::MaybeNotCreated,
-            Standing::InSync => {
+    /// Checks whether the replica is listed as lost. A sole in-sync replica is, unless Kafka may never have created it.
+    /// Another ISR member is only if a witness shows that its dir has existed, and no in-sync peer is known to run.
+    pub(crate) fn counts_as_loss(&self, host: &Host) -> bool {
+        match self.isr {
+            IsrPosition::Sole => self.absence != Absence::MaybeNotCreated,
+            IsrPosition::InSync => {
                 // With --log-dirs the operator may have left a log dir out on purpose.
                 let sees_all = host.broker_state.is_down() && host.candidate.has_configured_log_dirs();
                 let is_refetched = host.cluster().is_some_and(|cluster| cluster.has_peer_in_sync(&self.partition));
                 sees_all && self.is_proved() && !is_refetched
             }
-            Standing::OutOfSync => false,
+            IsrPosition::OutOfSync => false,
         }
     }
 
-    /// Checks whether a witness shows that it has existed.
+    /// Checks whether a witness shows that the replica's dir has existed.
     pub(crate) fn is_proved(&self) -> bool {
         matches!(self.absence, Absence::DroppedLogDir | Absence::Removed)
     }
 }
 
 /// Returns the replicas that this broker should have and lacks, each with the evidence that its dir has existed
-/// (`Absence`) and its place in the ISR (`Standing`).
+/// (`Absence`) and its place in the ISR (`IsrPosition`).
 pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<MissingReplica> {
     // A node that has given up its broker role loads no partition, whatever is still assigned to its id.
     if is_dedicated_controller(&host.candidate.broker) {
@@ -88,67 +89,71 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
     let (Some(image), Some(node), Some(_)) = (&facts.image, facts.config.node_id, &facts.config.file) else {
         return Vec::new();
     };
-    // A log dir that is unreadable or not formatted may be their home, and has a finding of its own.
-    let meta = |dir: &LogDirFacts| if dir.state == DirListing::Listed { dir.meta_properties() } else { None };
+    // The replicas may be in a log dir that is unreadable or not formatted, which has a finding of its own.
+    let meta = |dir: &LogDirFacts| if dir.listing == DirListing::Listed { dir.meta_properties() } else { None };
     let Some(metas) = facts.dirs.iter().map(meta).collect::<Option<Vec<_>>>() else {
         return Vec::new();
     };
     let configured: Option<BTreeSet<Uuid>> = metas.iter().map(|meta| meta.directory_id).collect();
     let is_dropped = |dir: Uuid| !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(&dir));
-    // The controller chooses the log dir of a broker that has only one. Other brokers report it after the creation.
+    // A broker with several log dirs reports a replica's dir after creating it, so a dir id in the metadata proves the
+    // creation. With only one log dir, the controller fills in the id beforehand.
     let reports_dirs = image.broker(node).is_some_and(|broker| broker.log_dirs.len() > 1);
-    let history = LazyCell::new(|| PartitionHistory::of(facts));
+    let history = LazyCell::new(|| PartitionHistory::from_checkpoints(facts));
     let created = LazyCell::new(|| created_partitions(host));
-    let commits = LazyCell::new(|| host.commit_reader(host.context(), Some(CommitReach::Newest))().committed);
+    let commits = LazyCell::new(|| host.commit_reader(host.context(), Some(CommitReadExtent::Newest))().committed);
 
     let on_disk: BTreeSet<&str> = facts.logs().map(|(_, log)| log.dir_name.as_str()).collect();
     let mut missing = Vec::new();
-    for (topic, number, known) in image.partitions() {
-        if !known.replicas.contains(&node) || on_disk.contains(format!("{topic}-{number}").as_str()) {
+    for (topic, number, state) in image.partitions() {
+        if !state.replicas.contains(&node) || on_disk.contains(format!("{topic}-{number}").as_str()) {
             continue;
         }
         let partition = TopicPartition::new(topic, number);
-        let standing = if known.isr.iter().all(|id| *id == node) {
-            Standing::Sole
-        } else if known.isr.contains(&node) {
-            Standing::InSync
+        let isr = if state.isr.iter().all(|id| *id == node) {
+            IsrPosition::Sole
+        } else if state.isr.contains(&node) {
+            IsrPosition::InSync
         } else {
-            Standing::OutOfSync
+            IsrPosition::OutOfSync
         };
-        let dir = known.directory_of(node);
-        let is_new = || known.leader_epoch.0 == 0 && history.is_new(&partition);
+        let dir = state.directory_of(node);
+        // A new partition has never changed its leader, and is in no checkpoint.
+        let is_new = || state.leader_epoch.0 == 0 && history.is_new(&partition);
         let was_created =
             || reports_dirs && dir.is_some_and(|dir| !dir.is_reserved()) || created.contains(&partition.to_string());
         let was_read = || commits.get(&partition).is_some_and(|groups| groups.values().any(|at| *at > Offset::ZERO));
-        // These witnesses may speak of an earlier topic with the same name, or of the time after the listing.
-        let may_ask_further =
-            || standing != Standing::OutOfSync && host.broker_state.is_down() && !has_renamed_dir(facts, &partition);
+        // `was_created` and `was_read` may refer to an earlier topic with the same name, or to the time after the dirs
+        // were listed. So they count only for an in-sync replica of a stopped broker that has no renamed dir.
+        let can_trust_them =
+            || isr != IsrPosition::OutOfSync && host.broker_state.is_down() && !has_renamed_dir(facts, &partition);
+        let has_other_witness = || can_trust_them() && ((is_new() && was_created()) || was_read());
         let absence = if dir.is_some_and(is_dropped) {
             Absence::DroppedLogDir
-        } else if history.had_records(&partition) || may_ask_further() && (is_new() && was_created() || was_read()) {
+        } else if history.had_records(&partition) || has_other_witness() {
             Absence::Removed
         } else if is_new() {
             Absence::MaybeNotCreated
         } else {
             Absence::MaybeEmpty
         };
-        missing.push(MissingReplica { partition, absence, standing });
+        missing.push(MissingReplica { partition, absence, isr });
     }
     missing
 }
 
 /// Checks whether a missing partition has a `-delete`, `-stray` or `-future` dir.
 fn has_renamed_dir(facts: &StartupFacts, partition: &TopicPartition) -> bool {
-    facts.logs().any(|(_, log)| log.parsed.partition() == Some(partition))
+    facts.logs().any(|(_, log)| log.parsed_name.partition() == Some(partition))
 }
 
-/// Reports the missing replicas, as far as that needs no answer of the cluster.
+/// Reports the missing replicas that were the only ones in sync, and notes the others of a dropped log dir.
 pub(crate) fn problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     let Some(file) = &facts.config.file else {
         return Vec::new();
     };
     let missing = missing_replicas(host, facts);
-    let (sole, shared): (Vec<_>, Vec<_>) = missing.iter().partition(|replica| replica.standing == Standing::Sole);
+    let (sole, shared): (Vec<_>, Vec<_>) = missing.iter().partition(|replica| replica.isr == IsrPosition::Sole);
     let text_of = |absence: Absence, cause: &str| {
         let partitions = sole.iter().filter(|replica| replica.absence == absence);
         let names = names_text(partitions.map(|replica| &replica.partition).collect())?;
@@ -186,25 +191,26 @@ pub(crate) fn problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     problems
 }
 
-/// Reports the missing replicas in `loss` with which this broker may become leader, although others were in sync too.
-///
-/// It cannot lead the `followed` partitions.
-pub(crate) fn empty_leader(
+/// Reports the missing replicas in `loss` that this broker may come to lead while they are empty, although other
+/// brokers were in sync too. `followed` has the partitions that this broker cannot lead, which are therefore not at
+/// risk.
+pub(crate) fn empty_leader_problem(
     host: &Host,
     facts: &StartupFacts,
     loss: &LossAccount,
     followed: &BTreeSet<String>,
 ) -> Option<Problem> {
-    let gone =
+    let lost_ranges =
         loss.of_cause(LossCause::AlreadyLost).filter(|entry| entry.state == RecordState::Missing && !entry.accepted);
-    let open: BTreeSet<&String> = gone.map(|entry| &entry.partition).filter(|name| !followed.contains(*name)).collect();
-    if open.is_empty() {
+    let at_risk: BTreeSet<&String> =
+        lost_ranges.map(|entry| &entry.partition).filter(|name| !followed.contains(*name)).collect();
+    if at_risk.is_empty() {
         return None;
     }
     let missing = missing_replicas(host, facts);
     let exposed = missing
         .iter()
-        .filter(|replica| replica.standing == Standing::InSync && open.contains(&replica.partition.to_string()));
+        .filter(|replica| replica.isr == IsrPosition::InSync && at_risk.contains(&replica.partition.to_string()));
     let names = names_text(exposed.map(|replica| &replica.partition).collect())?;
     let text = format!(
         "Partition dirs are missing, and no other in-sync replica is known to be running for {names}. If this broker \
@@ -215,7 +221,7 @@ pub(crate) fn empty_leader(
 
 fn names_text(partitions: Vec<&TopicPartition>) -> Option<String> {
     let count = partitions.len();
-    (count > 0).then(|| format!("these partitions ({count} in all): {}", short_list(partitions, MAX_NAMED)))
+    (count > 0).then(|| format!("these partitions ({count} in all): {}", short_list(partitions, MAX_NAMED_PARTITIONS)))
 }
 
 fn problem(text: String, severity: Severity) -> Problem {

@@ -18,17 +18,17 @@ use self::prediction::{ManualRepair, MetadataLogCause, PredictedStartup, Predict
 use self::report::can_merge;
 use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Problem, StartupEffect};
-use super::stray::{stray_except, unknown_topic_id};
+use super::stray::{check_strays, unknown_topic_id};
 use crate::format::file_name::{PartitionFile, leading_offset};
 use crate::log::{FindingCode, Severity};
 use crate::metadata::inspection::{BOOTSTRAP_FILE, BatchLocation, LogInspection};
 use crate::terms::Offset;
 
-pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, QuorumRole, Traces};
+pub(crate) use node::{Distribution, LogContents, MetadataEvidence, MetadataLogFacts, QuorumConfig, QuorumRole};
 
 pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
 
-/// The problems of the metadata log, and the stray partitions that it does not explain.
+/// The problems of the metadata log, and those of partitions that become stray for another reason than its damage.
 pub(super) struct MetadataLogProblems {
     pub(super) problems: Vec<Problem>,
     pub(super) strays: Vec<Problem>,
@@ -41,29 +41,33 @@ pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -
         return MetadataLogProblems { problems: Vec::new(), strays: Vec::new() };
     }
     let node = MetadataNode::of(facts, log);
-    let (predictions, unknown) = predictions(&node);
-    let is_loaded =
-        !node.is_being_repaired() && !node.is_of_vendor && !predictions.iter().any(Prediction::replaces_local_metadata);
-    let loss = predictions.iter().position(|of| of.outcome == PredictedStartup::LosesMetadata);
+    let (predictions, unknown_logs) = predict_all(&node);
+    let runs_on_local_metadata = !node.is_being_repaired()
+        && !node.is_confluent_server
+        && !predictions.iter().any(Prediction::replaces_local_metadata);
+    let loss_index = predictions.iter().position(|prediction| prediction.outcome == PredictedStartup::LosesMetadata);
 
-    let mut problems = misplaced(facts);
+    let mut problems = misplaced_logs(facts);
     for (index, prediction) in predictions.iter().enumerate() {
-        let strays = if Some(index) == loss { &unknown[..] } else { &[] };
+        let strays = if Some(index) == loss_index { &unknown_logs[..] } else { &[] };
         problems.push(report::problem(&node, prediction, strays));
     }
-    let listed: HashSet<*const PartitionFacts> = unknown.iter().copied().map(std::ptr::from_ref).collect();
+    // A set of addresses keeps the lookup fast with thousands of partitions.
+    let unknown_addresses: HashSet<*const PartitionFacts> =
+        unknown_logs.iter().copied().map(std::ptr::from_ref).collect();
     let is_explained = |partition: &PartitionFacts| {
-        let is_listed = || listed.contains(&std::ptr::from_ref(partition));
-        // A partition without a topic id becomes stray whatever the metadata says.
-        partition.metadata != SmallFile::Missing && (!is_loaded || loss.is_some() && is_listed())
+        let is_unknown = || unknown_addresses.contains(&std::ptr::from_ref(partition));
+        // A partition is explained, and is not reported as stray, if the metadata on disk does not decide or the
+        // metadata loss lists it. A partition without a topic id becomes stray whatever the metadata says.
+        partition.metadata != SmallFile::Missing && (!runs_on_local_metadata || loss_index.is_some() && is_unknown())
     };
     let is_deleted = |id| node.inspection.is_some_and(|log| log.replayed.deleted_topics.contains_key(&id));
-    let strays = stray_except(facts, node.image(), &is_explained, &is_deleted);
+    let strays = check_strays(facts, node.image(), &is_explained, &is_deleted);
     MetadataLogProblems { problems, strays }
 }
 
 /// Returns all predictions, and the partitions that the node will not find in its metadata.
-fn predictions<'a>(node: &MetadataNode<'a>) -> (Vec<Prediction<'a>>, Vec<&'a PartitionFacts>) {
+fn predict_all<'a>(node: &MetadataNode<'a>) -> (Vec<Prediction<'a>>, Vec<&'a PartitionFacts>) {
     if node.is_being_repaired() {
         return (vec![Prediction::new(MetadataLogCause::Interrupted, PredictedStartup::Exits)], Vec::new());
     }
@@ -72,7 +76,8 @@ fn predictions<'a>(node: &MetadataNode<'a>) -> (Vec<Prediction<'a>>, Vec<&'a Par
     if let Some(inspection) = node.inspection {
         predictions.extend(rules::predict_damage(node, inspection, !unknown.is_empty()));
     }
-    let is_damaged = predictions.iter().any(|of| of.outcome == PredictedStartup::LosesMetadata || of.breaks_replay());
+    let loses_metadata = predictions.iter().any(|prediction| prediction.outcome == PredictedStartup::LosesMetadata);
+    let is_damaged = loses_metadata || predictions.iter().any(Prediction::breaks_replay);
     predictions.extend(rules::predict_incompatibility(node, is_damaged));
     (predictions, unknown)
 }
@@ -83,8 +88,8 @@ fn unknown_partitions<'a>(node: &MetadataNode<'a>) -> Vec<&'a PartitionFacts> {
     if !node.has_records() {
         return partitions.collect();
     }
-    // A record that krescue does not understand may hold any partition.
-    let (Some(inspection), Some(image), false) = (node.inspection, node.image(), node.is_of_vendor) else {
+    // krescue does not understand the records of Confluent Server, so they may describe any partition.
+    let (Some(inspection), Some(image), false) = (node.inspection, node.image(), node.is_confluent_server) else {
         return Vec::new();
     };
     let deleted = &inspection.replayed.deleted_topics;
@@ -95,28 +100,21 @@ fn unknown_partitions<'a>(node: &MetadataNode<'a>) -> Vec<&'a PartitionFacts> {
 }
 
 /// Returns a problem for each metadata log outside the metadata log dir.
-fn misplaced(facts: &StartupFacts) -> Vec<Problem> {
-    let Some(home) = facts.config.metadata_dir.as_ref() else {
-        return Vec::new();
+fn misplaced_logs(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(metadata_dir) = facts.config.metadata_dir.as_ref() else { return Vec::new() };
+    let others = facts.dirs.iter().filter(|dir| dir.path != *metadata_dir && dir.has_logs);
+    let problem = |dir: &LogDirFacts| {
+        let text = format!(
+            "This log dir holds a {METADATA_LOG_DIR}, but the metadata log dir is {}. \
+             Kafka will exit with \"Found unexpected metadata location\".",
+            metadata_dir.display()
+        );
+        let next = "Name the log dir with the current metadata log in metadata.log.dir, or first in log.dirs. \
+                    Move any other copy out of the log dirs.";
+        let problem = Problem::new(FindingCode::MetadataLog, StartupEffect::Exits, text).next(next);
+        problem.dir(&dir.path).partition(METADATA_LOG_DIR)
     };
-    let others = facts.dirs.iter().filter(|dir| dir.path != *home && dir.has_logs);
-    others
-        .filter(|dir| dir.metadata_log().is_some())
-        .map(|dir| {
-            let text = format!(
-                "This log dir holds a {METADATA_LOG_DIR}, but the metadata log dir is {}. \
-                 Kafka will exit with \"Found unexpected metadata location\".",
-                home.display()
-            );
-            Problem::new(FindingCode::MetadataLog, StartupEffect::Exits, text)
-                .dir(&dir.path)
-                .partition(METADATA_LOG_DIR)
-                .next(
-                    "Name the log dir with the current metadata log in metadata.log.dir, or first in log.dirs. \
-                     Move any other copy out of the log dirs.",
-                )
-        })
-        .collect()
+    others.filter(|dir| dir.metadata_log().is_some()).map(problem).collect()
 }
 
 /// What the node does at its next startup, from best to worst. With `refetches`, it gets the log from the quorum.
@@ -133,7 +131,7 @@ pub(crate) enum MetadataStartup {
     Exits,
 }
 
-/// What the segments and snapshots need.
+/// How `metadata repair` makes the segments and snapshots loadable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LogRemedy {
     None,
@@ -145,7 +143,7 @@ pub(crate) enum LogRemedy {
     },
     /// No choice of files is enough, but the valid records have an intact snapshot or the start of the log before them.
     Merge,
-    /// The log is lost, or its newest snapshot is.
+    /// The log is lost, or its newest snapshot is, so it must be fetched, copied or rebuilt.
     Replace,
 }
 
@@ -166,7 +164,7 @@ pub(crate) struct MetadataDiagnosis {
     /// Whether other files show that the log once was longer.
     pub(crate) lacks_end: bool,
     /// Whether the metadata is that of Confluent Server, which is never repaired.
-    pub(crate) is_of_vendor: bool,
+    pub(crate) is_confluent_server: bool,
 }
 
 /// Sums up all predictions for a KRaft node: the worst outcome of its startup, and the one remedy for its log. If two
@@ -178,35 +176,35 @@ pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> Metadata
         startup: MetadataStartup::Starts,
         bad_files: Vec::new(),
         remedy: LogRemedy::None,
-        obstacle: misplaced(facts).pop(),
+        obstacle: misplaced_logs(facts).pop(),
         other_problem: None,
         has_records: node.has_records(),
         lacks_end: false,
-        is_of_vendor: node.is_of_vendor,
+        is_confluent_server: node.is_confluent_server,
     };
     if diagnosis.obstacle.is_some() {
         diagnosis.startup = MetadataStartup::Exits;
     }
-    for prediction in &predictions(&node).0 {
-        diagnosis.startup = diagnosis.startup.max(startup(prediction.outcome));
+    let (predictions, _) = predict_all(&node);
+    for prediction in &predictions {
+        diagnosis.startup = diagnosis.startup.max(startup_of(prediction.outcome));
         diagnosis.lacks_end |=
-            matches!(prediction.cause, MetadataLogCause::EndMissing { .. } | MetadataLogCause::Forgotten(_));
+            matches!(prediction.cause, MetadataLogCause::EndMissing { .. } | MetadataLogCause::RecordLost(_));
+        // A diagnosis lists no stray partitions.
         let problem = report::problem(&node, prediction, &[]);
-        match (&prediction.repair, remedy(&node, prediction)) {
-            _ if matches!(prediction.outcome, PredictedStartup::NotChecked { .. }) => {
-                diagnosis.obstacle = Some(problem);
-            }
-            (ManualRepair::RemoveFile(file), _) if *file != BOOTSTRAP_FILE => {
-                diagnosis.bad_files.push((*file).to_owned());
-            }
-            (_, LogRemedy::None) if problem.finding.severity >= Severity::Loss => {
-                diagnosis.other_problem = Some(problem);
-            }
-            (_, LogRemedy::None) => {}
-            (_, remedy) if diagnosis.remedy == LogRemedy::None || diagnosis.remedy == remedy => {
-                diagnosis.remedy = remedy;
-            }
-            _ => diagnosis.remedy = LogRemedy::Replace,
+        let remedy = remedy_for(&node, prediction);
+        if matches!(prediction.outcome, PredictedStartup::NotChecked { .. }) {
+            diagnosis.obstacle = Some(problem);
+        } else if let ManualRepair::RemoveFile(file) = prediction.repair
+            && file != BOOTSTRAP_FILE
+        {
+            // `BOOTSTRAP_FILE` is never listed, because the first startup of a cluster needs its records.
+            diagnosis.bad_files.push(file.to_owned());
+        } else if remedy != LogRemedy::None {
+            let conflicts = diagnosis.remedy != LogRemedy::None && diagnosis.remedy != remedy;
+            diagnosis.remedy = if conflicts { LogRemedy::Replace } else { remedy };
+        } else if problem.finding.severity >= Severity::Loss {
+            diagnosis.other_problem = Some(problem);
         }
     }
     if diagnosis.remedy == LogRemedy::Replace && can_merge(&node) {
@@ -215,7 +213,7 @@ pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> Metadata
     diagnosis
 }
 
-fn startup(outcome: PredictedStartup) -> MetadataStartup {
+fn startup_of(outcome: PredictedStartup) -> MetadataStartup {
     match outcome {
         PredictedStartup::Normal | PredictedStartup::Tolerated => MetadataStartup::Starts,
         PredictedStartup::Refetches => MetadataStartup::Refetches,
@@ -227,8 +225,8 @@ fn startup(outcome: PredictedStartup) -> MetadataStartup {
     }
 }
 
-fn remedy(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> LogRemedy {
-    let covered = |end: Offset| node.inspection.map_or_default(|log| files_below(node, log, end));
+fn remedy_for(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> LogRemedy {
+    let obsolete_files = |end: Offset| node.inspection.map_or_default(|log| files_below(node, log, end));
     let (files, keep_from) = match &prediction.repair {
         ManualRepair::Refetch | ManualRepair::RestoreCopy => return LogRemedy::Replace,
         ManualRepair::None if prediction.breaks_replay() => return LogRemedy::Replace,
@@ -236,8 +234,8 @@ fn remedy(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> LogRemedy {
         ManualRepair::RemoveSnapshots(snapshots) => {
             (snapshots.iter().map(|snapshot| snapshot.name.clone()).collect(), None)
         }
-        ManualRepair::RemoveCoveredSegments { first_kept } => (covered(first_kept.base_offset), None),
-        ManualRepair::KeepFrom(place) => (covered(place.offset), Some((*place).clone())),
+        ManualRepair::RemoveCoveredSegments { first_kept } => (obsolete_files(first_kept.base_offset), None),
+        ManualRepair::KeepFrom(place) => (obsolete_files(place.offset), Some((*place).clone())),
     };
     LogRemedy::Remove { files, keep_from }
 }

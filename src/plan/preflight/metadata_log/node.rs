@@ -24,11 +24,10 @@ pub(crate) struct MetadataLogFacts {
     pub(crate) is_release_certain: bool,
     /// What the name of the installed jar shows.
     pub(crate) installed: Distribution,
-    /// `bootstrap.checkpoint` of the metadata log dir.
     pub(crate) bootstrap: SmallFile,
     pub(crate) contents: LogContents,
-    /// They are read only on a stopped broker that may be the only voter.
-    pub(crate) traces: Option<Traces>,
+    /// The evidence is read only on a stopped broker that may be the only voter.
+    pub(crate) evidence: Option<MetadataEvidence>,
 }
 
 impl MetadataLogFacts {
@@ -37,10 +36,10 @@ impl MetadataLogFacts {
     }
 }
 
-/// What the log dirs show of the metadata that the broker has acted on, apart from topics and leader epochs.
+/// Signs in the log dirs of metadata that the broker has acted on. If the log lacks that metadata, its end is lost.
 #[derive(Debug, Clone)]
-pub(crate) struct Traces {
-    /// The highest epoch in the clean shutdown markers.
+pub(crate) struct MetadataEvidence {
+    /// The highest broker epoch in the clean shutdown markers. It is the offset of a registration in the metadata log.
     pub(crate) broker_epoch: Option<i64>,
     /// A producer id that the log never allocated, and the partition dir that has it.
     pub(crate) unallocated_producer: Option<(i64, String)>,
@@ -107,39 +106,43 @@ pub(super) struct MetadataNode<'a> {
     pub(super) facts: &'a StartupFacts,
     pub(super) log: &'a MetadataLogFacts,
     /// The log dir that holds the metadata log, or should hold it.
-    pub(super) home: Option<&'a LogDirFacts>,
+    pub(super) log_dir: Option<&'a LogDirFacts>,
     /// The directory `__cluster_metadata-0`.
     pub(super) dir: Option<&'a PartitionFacts>,
     pub(super) inspection: Option<&'a LogInspection>,
     pub(super) quorum_state: Option<QuorumState>,
     pub(super) role: QuorumRole,
     /// Whether the metadata is that of Confluent Server, which krescue does not understand.
-    pub(super) is_of_vendor: bool,
+    pub(super) is_confluent_server: bool,
 }
 
 impl<'a> MetadataNode<'a> {
     pub(super) fn of(facts: &'a StartupFacts, log: &'a MetadataLogFacts) -> Self {
-        let home = facts.metadata_home();
-        let quorum_state = home.and_then(|home| QuorumState::parse(home.quorum_state.bytes()?).ok());
+        let log_dir = facts.metadata_log_dir();
+        let quorum_state = log_dir.and_then(|log_dir| QuorumState::parse(log_dir.quorum_state.bytes()?).ok());
         let mut node = Self {
             facts,
             log,
-            home,
-            dir: home.and_then(LogDirFacts::metadata_log),
+            log_dir,
+            dir: log_dir.and_then(LogDirFacts::metadata_log),
             inspection: log.inspection(),
             quorum_state,
             role: QuorumRole::Unknown,
-            is_of_vendor: false,
+            is_confluent_server: false,
         };
         node.role = node.find_role();
-        node.is_of_vendor = node.has_vendor_metadata();
+        node.is_confluent_server = node.has_vendor_metadata();
         node
     }
 
     fn has_vendor_metadata(&self) -> bool {
         let replayed = self.inspection.map(|log| &log.replayed);
         replayed.is_some_and(|replayed| replayed.feature_records.keys().any(|(name, _)| is_vendor_feature(name)))
-            || self.log.bootstrap.bytes().is_some_and(|bytes| inspect_bootstrap(bytes) == BootstrapContents::OfVendor)
+            || self
+                .log
+                .bootstrap
+                .bytes()
+                .is_some_and(|bytes| inspect_bootstrap(bytes) == BootstrapContents::HasVendorFeature)
             || self.log.installed == Distribution::ConfluentServer
     }
 
@@ -155,14 +158,20 @@ impl<'a> MetadataNode<'a> {
             (None, None, Some(state)) => state.current_voters.clone(),
             (None, None, None) => Vec::new(),
         };
-        match (voters.as_slice(), self.facts.config.node_id, config) {
-            ([], _, Some(config)) if config.bootstraps_from_itself => QuorumRole::OnlyVoter,
-            ([], _, Some(config)) if config.bootstrap_servers > 0 => QuorumRole::Voter,
-            ([], ..) if self.facts.config.metadata == MetadataStore::HereAlone => QuorumRole::OnlyVoter,
-            ([], ..) | (_, None, _) => QuorumRole::Unknown,
-            (_, Some(id), _) if !voters.contains(&id) => QuorumRole::Observer,
-            ([_], ..) => QuorumRole::OnlyVoter,
-            _ => QuorumRole::Voter,
+        if voters.is_empty() {
+            // Only the bootstrap servers hint at the quorum.
+            return match config {
+                Some(config) if config.bootstraps_from_itself => QuorumRole::OnlyVoter,
+                Some(config) if config.bootstrap_servers > 0 => QuorumRole::Voter,
+                _ if self.facts.config.metadata == MetadataStore::OnlyThisNode => QuorumRole::OnlyVoter,
+                _ => QuorumRole::Unknown,
+            };
+        }
+        match self.facts.config.node_id {
+            None => QuorumRole::Unknown,
+            Some(id) if !voters.contains(&id) => QuorumRole::Observer,
+            Some(_) if voters.len() == 1 => QuorumRole::OnlyVoter,
+            Some(_) => QuorumRole::Voter,
         }
     }
 
@@ -200,8 +209,9 @@ impl<'a> MetadataNode<'a> {
     /// Returns whether some of the other voters answer and some do not. Starting this node can then
     /// complete a majority that lacks the records of the missing voters.
     pub(super) fn has_partial_quorum(&self) -> bool {
-        let others = self.facts.config.controllers.iter().filter(|of| !of.is_self);
-        others.clone().any(|of| of.refused.is_some()) && others.clone().any(|of| of.refused.is_none())
+        let others = self.facts.config.controllers.iter().filter(|peer| !peer.is_self);
+        others.clone().any(|peer| peer.connect_error.is_some())
+            && others.clone().any(|peer| peer.connect_error.is_none())
     }
 
     /// Returns whether a repair of the log has begun and not ended.
@@ -209,20 +219,16 @@ impl<'a> MetadataNode<'a> {
         self.dir.is_some_and(|dir| dir.entries.iter().any(|entry| entry.name == GUARD_FILE))
     }
 
-    /// Returns whether the log holds more than formatting writes.
+    /// Returns whether the log holds more than `kafka-storage.sh format` writes, which is a snapshot at offset 0.
     pub(super) fn has_records(&self) -> bool {
-        self.dir.is_some_and(|dir| {
-            let has_snapshot = dir.entries.iter().any(|entry| {
-                matches!(
-                    PartitionFile::parse(&entry.name),
-                    PartitionFile::MetadataSnapshot { end_offset, .. } if end_offset > Offset::ZERO
-                )
-            });
-            has_snapshot || dir.bytes() > 0
-        })
+        let is_later_snapshot = |name: &str| match PartitionFile::parse(name) {
+            PartitionFile::MetadataSnapshot { end_offset, .. } => end_offset > Offset::ZERO,
+            _ => false,
+        };
+        self.dir.is_some_and(|dir| dir.entries.iter().any(|entry| is_later_snapshot(&entry.name)) || dir.bytes() > 0)
     }
 
-    /// Returns the image that the node loads from its own disk.
+    /// Returns the metadata that the node loads from its disk. Without replayed records, `StartupFacts` supplies it.
     pub(super) fn image(&self) -> Option<&'a MetadataImage> {
         let replayed = self.inspection.and_then(|log| log.replayed.image.as_ref());
         if replayed.is_some() && self.has_records() { replayed } else { self.facts.image.as_deref() }

@@ -26,7 +26,7 @@ pub(super) enum MetadataLogCause<'a> {
     /// krescue cannot read the log or one of its files.
     Unreadable(FileError),
     /// The records are those of Confluent Server.
-    OfVendor,
+    ConfluentServer,
     /// A repair of the log was interrupted or is still running.
     Interrupted,
     /// The log is missing or holds no records.
@@ -46,6 +46,7 @@ pub(super) enum MetadataLogCause<'a> {
     FileName {
         file: &'a str,
     },
+    /// The newest snapshot is damaged.
     Snapshot {
         file: &'a MetadataSnapshotFile,
         damage: SnapshotDamage,
@@ -72,7 +73,8 @@ pub(super) enum MetadataLogCause<'a> {
         end_offset: Offset,
     },
     /// The broker has acted on a record that the log does not have.
-    Forgotten(Forgotten<'a>),
+    RecordLost(LostRecordSign<'a>),
+    /// An intact record cannot be replayed.
     Record {
         place: &'a BatchLocation,
         fault: ReplayFault,
@@ -103,9 +105,9 @@ pub(super) enum MetadataLogCause<'a> {
     },
 }
 
-/// The effect of a committed record that is lost.
+/// A value in the broker's files that only a lost record of the metadata log can explain.
 #[derive(Debug)]
-pub(super) enum Forgotten<'a> {
+pub(super) enum LostRecordSign<'a> {
     ProducerId { dir_name: &'a str, id: i64, next: i64 },
     LeaderEpoch { dir_name: &'a str, epoch: LeaderEpoch, recorded: LeaderEpoch },
     BrokerEpoch { epoch: i64, end_offset: Offset },
@@ -150,6 +152,7 @@ pub(super) enum PredictedStartup {
     },
 }
 
+/// What an operator can do to the files by hand. `metadata repair` plans the same changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ManualRepair<'a> {
     /// No file needs to change, or the cause determines the next step.
@@ -186,7 +189,7 @@ impl<'a> Prediction<'a> {
                 | MetadataLogCause::NoSnapshot { .. }
                 | MetadataLogCause::Damage { .. }
                 | MetadataLogCause::EndMissing { .. }
-                | MetadataLogCause::Forgotten(_)
+                | MetadataLogCause::RecordLost(_)
         );
         is_of_records && !matches!(self.outcome, PredictedStartup::Normal | PredictedStartup::Tolerated)
     }

@@ -37,20 +37,22 @@ fn open(change: impl FnOnce(&mut RetainedLog)) -> Session {
 }
 
 fn with_new_keys(log: &mut RetainedLog) {
-    log.limits.evidence.kept = Some(KeptShare::of_share(0.97));
+    log.limits.evidence.kept_share = Some(KeptShare::of_share(0.97));
 }
 
 /// Presses K, and returns the id of the read and whether it may ignore the rate limit.
 fn press_k(session: &mut Session) -> (u64, bool) {
     session.type_keys("K");
     match &session.take_acts()[..] {
-        [Effect::Ask(Query::Keys { id, log, is_stopped })] if log.1 == "users-0" => (*id, *is_stopped),
+        [Effect::Query(Query::RecordKeys { id, partition, is_broker_down })] if partition.1 == "users-0" => {
+            (*id, *is_broker_down)
+        }
         other => panic!("{other:?}"),
     }
 }
 
 fn answer(session: &mut Session, id: u64, result: Result<KeyBytes, String>) {
-    session.event(Event::Answered(QueryAnswer::Keys(id, result)));
+    session.event(Event::QueryAnswered(QueryAnswer::RecordKeys(id, result)));
 }
 
 #[test]
@@ -92,7 +94,7 @@ fn k_reads_the_keys_with_progress_and_the_count_replaces_the_estimate() {
     let mut session = open(with_new_keys);
     let (id, is_stopped) = press_k(&mut session);
     assert!(is_stopped);
-    session.event(Event::Answered(QueryAnswer::KeysProgress { id, percent: 42 }));
+    session.event(Event::QueryAnswered(QueryAnswer::RecordKeysProgress { id, percent: 42 }));
     session.assert_readable("Reading: 42%. Press Esc to cancel.");
     session.type_keys("Kj1");
     assert_eq!(session.take_acts(), []);
@@ -108,7 +110,7 @@ fn esc_cancels_the_read_and_its_late_answer_is_dropped() {
     let mut session = open(|_| ());
     let (first, _) = press_k(&mut session);
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [Effect::Ask(Query::StopKeys)]);
+    assert_eq!(session.take_acts(), [Effect::Query(Query::CancelRecordKeys)]);
     session.assert_readable(UNREAD);
     let (second, _) = press_k(&mut session);
     answer(&mut session, first, Ok(COUNTED));
@@ -123,7 +125,7 @@ fn a_read_at_full_speed_ends_when_the_broker_starts() {
     press_k(&mut session);
     set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     session.later(100);
-    assert!(session.take_acts().contains(&Effect::Ask(Query::StopKeys)));
+    assert!(session.take_acts().contains(&Effect::Query(Query::CancelRecordKeys)));
     assert!(!press_k(&mut session).1);
     session.later(100);
     session.assert_readable("Reading at a limited rate: 0%.");
@@ -134,10 +136,10 @@ fn a_job_discards_the_counts() {
     let mut session = open(|_| ());
     let (id, _) = press_k(&mut session);
     answer(&mut session, id, Ok(COUNTED));
-    session.state.world.ended = Some(FinishedJob {
+    session.state.world.finished_job = Some(FinishedJob {
         job: "job".to_owned(),
         outcome: JobOutcome::Done,
-        did: None,
+        summary: None,
         hand_over: None,
         quarantine: None,
         at: session.state.now,

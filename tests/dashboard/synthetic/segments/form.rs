@@ -28,10 +28,10 @@ fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
 }
 
 /// Returns the cleanup of `names` under a retention of one day.
-fn one_day(names: &[&str], copies: BackupChoice) -> CleanupRequest {
+fn one_day(names: &[&str], backup: BackupChoice) -> CleanupRequest {
     let names = names.iter().map(|name| (*name).to_owned()).collect();
     let limits = WhatIf { retention_ms: Some(86_400_000), retention_bytes: None };
-    CleanupRequest { copies, ..CleanupRequest::new(CleanupGoal::Shorten { names, limits }) }
+    CleanupRequest { backup, ..CleanupRequest::new(CleanupGoal::Shorten { names, limits }) }
 }
 
 /// Checks that the form is on the largest topic, and then selects all topics.
@@ -129,7 +129,7 @@ fn esc_leaves_no_trace() {
         session.type_keys("W1d");
         session.press(KeyCode::Up);
         assert_ne!(session.screen(120, 32), before);
-        session.event(Event::Retention(Ok(Arc::new(facts()))));
+        session.event(Event::RetentionRead(Ok(Arc::new(facts()))));
         session.press(KeyCode::Esc);
         assert_eq!(session.screen(120, 32), before);
         session.type_keys("3:shorten\n");
@@ -206,7 +206,7 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
     // One day deletes 700 MiB of the partition.
     for (mib, copies) in [(0, BackupChoice::None), (600, BackupChoice::None), (800, BackupChoice::Kept)] {
         let mut session = on_pane();
-        session.event(Event::BackupPlace(BackupVolume { free: mib << 20, log_dirs: Vec::new() }));
+        session.event(Event::BackupVolume(BackupVolume { free: mib << 20, log_dirs: Vec::new() }));
         session.type_keys("W1d");
         session.assert_readable(if copies == BackupChoice::None {
             "cannot be undone"
@@ -227,7 +227,7 @@ fn the_segments_are_read_when_the_form_opens_and_while_it_is_open() {
     assert!(is_read(&mut session));
     let mut fewer = facts();
     fewer.host.logs.retain(|log| log.facts.dir_name != "orders-2");
-    session.event(Event::Retention(Ok(Arc::new(fewer))));
+    session.event(Event::RetentionRead(Ok(Arc::new(fewer))));
     session.assert_readable("This broker holds no segments of orders-2.");
     session.later(5_000);
     assert!(is_read(&mut session));
@@ -325,7 +325,7 @@ fn a_form_that_opens_before_the_facts_arrive_keeps_what_was_typed() {
     let mut session = listed();
     session.type_keys("W1d");
     assert_eq!(session.state.view.pane, PaneId::Segments);
-    session.event(Event::Retention(Ok(Arc::new(facts()))));
+    session.event(Event::RetentionRead(Ok(Arc::new(facts()))));
     widen(&mut session);
     assert_shows(&mut session, "1000 MiB in 10 segments");
 }
@@ -370,7 +370,7 @@ fn the_right_arrow_completes_a_part_of_a_name_and_does_not_widen_it() {
 fn a_recording_previews_a_limit_and_waits_for_no_broker() {
     let mut session = on_pane();
     set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
-    session.state.setup.subject = crate::dashboard::state::ScreenSource::Recording;
+    session.state.setup.source = crate::dashboard::state::ScreenSource::Recording;
     session.type_keys("W1d");
     session.take();
     session.type_keys("\n");

@@ -104,8 +104,8 @@ pub(crate) fn facts() -> RetentionFacts {
             metadata: Some(Timestamp(NOW.0 - 34_000)),
             ..FactSources::default()
         },
-        notes: vec![],
-        at: NOW,
+        warnings: vec![],
+        read_at: NOW,
     }
 }
 
@@ -117,7 +117,7 @@ fn times() -> CheckpointTimes {
 /// Returns the overview of a stopped broker whose segments were read.
 pub(super) fn with_facts(facts: RetentionFacts) -> Session {
     let mut session = listed();
-    session.event(Event::Retention(Ok(Arc::new(facts))));
+    session.event(Event::RetentionRead(Ok(Arc::new(facts))));
     session.take();
     session
 }
@@ -132,7 +132,7 @@ pub(super) fn on_pane() -> Session {
 pub(super) fn set_presence(session: &mut Session, broker_state: BrokerRunState) {
     let mut broker = broker();
     broker.broker_state = broker_state;
-    session.event(Event::Opened(Box::new(broker)));
+    session.event(Event::BrokerOpened(Box::new(broker)));
 }
 
 /// Returns the first line of `screen` that contains `text`, with single spaces between its words.

@@ -19,12 +19,12 @@ use super::sizes;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
+use crate::dashboard::panes::segments::state::facts::{RetentionFacts, RetentionRow};
 use crate::dashboard::panes::segments::state::map::{OpenPlan, SegmentMarks};
 use crate::dashboard::panes::segments::text::explain_row;
 use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::world::FinishedJob;
-use crate::dashboard::state::{ScreenSource, Setup};
+use crate::dashboard::state::{ScreenSource, SessionSetup};
 use crate::engine::JobOutcome;
 use crate::metadata::LogConfig;
 use crate::plan::StopState;
@@ -43,11 +43,11 @@ fn reads(session: &mut Session) -> usize {
 }
 
 fn answer(session: &mut Session, facts: RetentionFacts) {
-    session.event(Event::Retention(Ok(Arc::new(facts))));
+    session.event(Event::RetentionRead(Ok(Arc::new(facts))));
 }
 
 fn list(session: &mut Session) {
-    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(Event::LogDirsListed(listing(StopState::Unclean)));
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn the_facts_are_read_once_at_launch_without_a_key() {
     session.type_keys("313");
     assert_eq!(reads(&mut session), 1);
     session.assert_readable("Reading the sizes and timestamps of all segments");
-    session.event(Event::Retention(Err("no such dir".to_owned())));
+    session.event(Event::RetentionRead(Err("no such dir".to_owned())));
     session.assert_readable("Cannot read the segments: no such dir. Press r to try again.");
     session.type_keys("r");
     assert_eq!(reads(&mut session), 1);
@@ -67,10 +67,10 @@ fn the_facts_are_read_once_at_launch_without_a_key() {
 fn the_facts_are_read_again_after_a_job_even_if_it_ends_during_a_read() {
     let end_job = |session: &mut Session| {
         session.later(1);
-        session.state.world.ended = Some(FinishedJob {
+        session.state.world.finished_job = Some(FinishedJob {
             job: "job".to_owned(),
             outcome: JobOutcome::Done,
-            did: None,
+            summary: None,
             hand_over: None,
             quarantine: None,
             at: session.state.now,
@@ -110,7 +110,7 @@ fn cluster(leader: Option<i32>) -> Event {
     for row in &mut facts.rows {
         row.leader = leader;
     }
-    Event::Cluster(Box::new(facts))
+    Event::ClusterSampled(Box::new(facts))
 }
 
 #[test]
@@ -143,10 +143,10 @@ fn the_role_of_a_replica_follows_the_cluster() {
     let mut session = with_facts(leaderless);
     set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     let explanation = |session: &mut Session| {
-        session.state.refresh();
+        session.state.refresh_tables();
         let state = &session.state;
         let facts = session.state.world.retention.as_ref().unwrap();
-        explain_row(state, facts, state.view.segments.outlook(), &HostRow::Log(0))
+        explain_row(state, facts, state.view.segments.outlook(), &RetentionRow::Partition(0))
     };
     assert!(explanation(&mut session).starts_with("On data2."));
     for (leader, role) in [(Some(3), "Leader, on data2."), (Some(1), "Follower, on data2."), (None, "On data2.")] {
@@ -159,11 +159,11 @@ fn the_role_of_a_replica_follows_the_cluster() {
 #[test]
 fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated() {
     let mut noted = facts();
-    noted.notes = vec!["An index is damaged.".to_owned()];
+    noted.warnings = vec!["An index is damaged.".to_owned()];
     let mut session = with_facts(noted.clone());
     answer(&mut session, noted);
     assert_eq!(session.take(), []);
-    session.event(Event::Retention(Err("no such dir".to_owned())));
+    session.event(Event::RetentionRead(Err("no such dir".to_owned())));
     assert_shows(&mut session, "outdated");
     session.type_keys("3");
     session.assert_readable("The last refresh failed: no such dir");
@@ -171,9 +171,9 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
 
 #[test]
 fn a_recording_says_why_it_has_no_map() {
-    let setup = Setup { subject: ScreenSource::Recording, ..setup() };
+    let setup = SessionSetup { source: ScreenSource::Recording, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(Event::BrokerOpened(Box::new(broker())));
     list(&mut session);
     session.type_keys("3W");
     assert_eq!(reads(&mut session), 0);
@@ -235,7 +235,7 @@ fn the_size_of_a_partition_includes_its_torn_tail_and_says_so() {
         ..Default::default()
     }];
     let mut session = with_facts(facts);
-    session.event(Event::Listed(dirs));
+    session.event(Event::LogDirsListed(dirs));
     session.type_keys("3");
     let row = line_with(&session.screen(120, 32), "› orders ");
     assert!(row.contains("orders 765 MiB"), "{row}");
@@ -463,7 +463,7 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
 #[test]
 fn the_map_fills_any_width_and_ends_with_the_active_segment() {
     use crate::dashboard::panes::segments::state::facts::MapScale;
-    use crate::dashboard::panes::segments::state::map::{Block, SegmentMap};
+    use crate::dashboard::panes::segments::state::map::{MapBlock, SegmentMap};
     use crate::plan::retention::RetentionVerdict::{Delete, Keep};
     use crate::present::retention::fate::SegmentFate;
     for count in [2, 3, 40, 1_000] {
@@ -472,10 +472,10 @@ fn the_map_fills_any_width_and_ends_with_the_active_segment() {
         let mut facts = facts();
         facts.host.logs = vec![log("long-0", 0, &segments, &LogConfig::default())];
         let mut session = with_facts(facts.clone());
-        session.state.refresh();
-        let judged = &session.state.view.segments.judged().logs[0];
+        session.state.refresh_tables();
+        let judged = &session.state.view.segments.verdicts().logs[0];
         let verdict =
-            |block: &Block| (block.fate != SegmentFate::Soon).then(|| judged.segments[block.segments.start].verdict);
+            |block: &MapBlock| (block.fate != SegmentFate::Soon).then(|| judged.segments[block.segments.start].verdict);
         for scale in [MapScale::Bytes, MapScale::Time] {
             for width in 2..100 {
                 let blocks = SegmentMap::new(&facts.host.logs[0].facts, judged, scale, facts.host.now, width).blocks;
@@ -521,7 +521,7 @@ fn the_title_is_the_sum_of_the_expired_column() {
 #[test]
 fn a_growing_topic_comes_first_on_the_overview() {
     let mut session = with_facts(facts());
-    session.state.view.volumes.loads.growing.insert("audit".to_owned());
+    session.state.view.volumes.projections.growing_topics.insert("audit".to_owned());
     let screen = session.screen(200, 50);
     let first = screen.lines().skip_while(|line| !line.contains("OLDEST")).nth(1).unwrap();
     assert!(first.contains("audit-0") && first.contains("growing"), "{screen}");

@@ -22,7 +22,7 @@ fn with_partitions(names: &[impl AsRef<str>]) -> Session {
         dirs[0].partitions.push(PartitionOverview { dir_name: name.to_owned(), ..Default::default() });
     }
     let mut session = with_facts(facts);
-    session.event(Event::Listed(dirs));
+    session.event(Event::LogDirsListed(dirs));
     session.type_keys("3");
     session
 }

@@ -10,7 +10,7 @@ use super::super::session::Session;
 use super::{GIB, assert_shows, measure, orders, start_broker, volume, with_volumes};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::forms::free_space::state::FreeFacts;
+use crate::dashboard::forms::free_space::state::FreeSpaceFacts;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{Pressure, ReplicaLoad, SegmentTimes, SizeLimits, TopicChoices, UsageCause, VolumeLoad};
 use crate::terms::Timestamp;
@@ -23,17 +23,19 @@ fn growing(days: u64) -> (Session, Pressure) {
         segments: (0..140)
             .map(|number| SegmentTimes { base_offset: number, bytes: hourly * GIB, written_at: hour(number + 1) })
             .collect(),
-        begun: Some(hour(0)),
+        begun_at: Some(hour(0)),
         limits: Some(SizeLimits { ms: Some(days * 86_400_000), deletes: true, ..SizeLimits::NONE }),
         ..ReplicaLoad::new(format!("{topic}-0").into(), UsageCause::Topic(topic.to_owned()))
     };
     let facts = volume(0, 120 << 10, orders(1_680 << 10));
     let replicas = Some([("clicks", 6), ("orders", 4), ("audit", 2)].map(replica).into());
-    let pressure =
-        Pressure::of(&VolumeLoad { replicas, ..VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW) });
+    let pressure = Pressure::assess(&VolumeLoad {
+        replicas,
+        ..VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW)
+    });
     let mut session = with_volumes(vec![facts]);
     start_broker(&mut session);
-    session.event(Event::Pressures(vec![pressure.clone()]));
+    session.event(Event::WalkEnded(vec![pressure.clone()]));
     for _ in 0..2 {
         measure(&mut session, 120 << 10);
         session.later(60_000);
@@ -53,7 +55,7 @@ fn the_pane_shows_the_time_left_or_the_level() {
 #[test]
 fn a_typed_limit_shows_the_future_after_it() {
     let (mut session, _) = growing(7);
-    session.event(Event::Retention(Ok(super::super::segments::host::facts().into())));
+    session.event(Event::RetentionRead(Ok(super::super::segments::host::facts().into())));
     session.type_keys("W");
     assert!(!session.screen(80, 24).contains("Afterwards"));
     session.type_keys("2d");
@@ -66,7 +68,7 @@ fn a_typed_limit_shows_the_future_after_it() {
 #[test]
 fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     let (mut session, pressure) = growing(7);
-    let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
+    let fit = pressure.projection.fit_time_limits(&TopicChoices::new(), None).unwrap();
     let remedy =
         Remedy { within_ms: Some(360_000), brokers: vec![3], ..Remedy::new(RemedyAction::Fit(fit), 384 * GIB) };
     let dir = dirs()[0].clone();
@@ -77,8 +79,9 @@ fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
         ..RemedyList::new(dir.clone(), pressure)
     };
     session.type_keys("F");
-    let facts = FreeFacts { dir, real_dirs: BTreeMap::new(), backup_space: 0, amount: None, live: Some(live) };
-    session.event(Event::FreeFacts(Box::new(facts)));
+    let facts =
+        FreeSpaceFacts { dir, real_dirs: BTreeMap::new(), backup_space: 0, amount: None, running_broker: Some(live) };
+    session.event(Event::FreeSpaceFacts(Box::new(facts)));
     session.type_keys(" ");
     assert_shows(
         &mut session,

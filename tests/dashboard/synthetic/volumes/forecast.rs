@@ -47,7 +47,7 @@ fn a_stopped_broker_has_no_forecast_although_the_volume_grows() {
     start_broker(&mut session);
     let free = write(&mut session, 3_000, 20);
     assert!(has_forecast(&mut session));
-    session.event(Event::Opened(Box::new(broker())));
+    session.event(Event::BrokerOpened(Box::new(broker())));
     assert!(!has_forecast(&mut session));
     write(&mut session, free, 20);
     assert!(!has_forecast(&mut session));
@@ -70,7 +70,7 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
     assert_shows(&mut session, (200, 50), &["uncounted 1.42 TiB"]);
     session.later(4_000);
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
-    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(Event::VolumesMeasured(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(vec![volume(0, 100_000, orders(200_000))], &[], NOW, 100),
         ..facts(false)
     }))));

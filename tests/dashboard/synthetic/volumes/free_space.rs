@@ -64,7 +64,7 @@ fn candidates() -> CleanupCandidates {
     }];
     all.logs = vec![log("orders", 3, 40), log("audit", 0, 20)];
     let replicas = "brokers 2 and 3 were in sync 16 min ago".to_owned();
-    all.elsewhere = BTreeMap::from([(TopicPartition::new("orders", 0), replicas)]);
+    all.other_replicas = BTreeMap::from([(TopicPartition::new("orders", 0), replicas)]);
     let committed = |group: &str, offset| (group.to_owned(), Offset(offset));
     all.groups = GroupCommits {
         committed: BTreeMap::from([(
@@ -79,16 +79,16 @@ fn candidates() -> CleanupCandidates {
     all
 }
 
-fn offer(target: u64) -> FreeOffer {
+fn offer(target_bytes: u64) -> FreeOffer {
     let all = candidates();
-    let chosen = plan_cleanup(&CleanupGoal::Free(target), &all.leftovers, &all.logs);
-    let elsewhere = |partition: &TopicPartition| all.elsewhere.get(partition).cloned();
+    let chosen = plan_cleanup(&CleanupGoal::Free(target_bytes), &all.leftovers, &all.logs);
+    let elsewhere = |partition: &TopicPartition| all.other_replicas.get(partition).cloned();
     let advice = |text: &str, command: &str| Finding::new(FindingCode::Volume, Severity::Routine, text).next(command);
     FreeOffer {
         dir: dirs()[0].clone(),
-        target,
+        target_bytes,
         space: facts(false).report.rows[0].facts.space,
-        costless: vec![
+        lossless_advice: vec![
             advice(
                 "/var/lib/kafka/data1/java_pid812.hprof (4.00 GiB) is a heap dump.",
                 "rm /var/lib/kafka/data1/java_pid812.hprof",
@@ -105,13 +105,13 @@ fn offer(target: u64) -> FreeOffer {
         deletions: dir_deletions(&all.leftovers, &all.logs, &chosen, &all.groups, elsewhere),
         kept: vec![KeptLeftover {
             dir_name: format!("lost-1.{ID}-stray"),
-            allocated: 22 * GIB,
+            allocated_bytes: 22 * GIB,
             why: "delete it with cleanup --strays".to_owned(),
         }],
         startup_free: 12 * MIB,
-        startup_reads: 31 * GIB,
-        copies_here: false,
-        notes: vec![],
+        startup_read_bytes: 31 * GIB,
+        is_quarantine_here: false,
+        warnings: vec![],
         at: NOW,
     }
 }
@@ -146,7 +146,7 @@ fn requested(session: &mut Session) -> CleanupRequest {
 
 fn offer_free(dir: usize, target: u64) -> Effect {
     let dir = dirs()[dir].clone();
-    Effect::OfferFree { dir, target }
+    Effect::OfferCleanup { dir, target }
 }
 
 #[test]
@@ -222,7 +222,7 @@ fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     session.take();
     session.type_keys("F500k\n");
     assert_eq!(session.take_acts(), []);
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(facts(false)))));
     assert_eq!(session.take_acts(), [offer_free(0, 512_000)]);
     session.event(Event::CleanupCandidates(Arc::new(candidates())));
     session.event(Event::FreeOffer(Ok(Arc::new(offer(512_000)))));
@@ -259,7 +259,7 @@ fn esc_leaves_no_trace() {
     session.take();
     session.press(KeyCode::Esc);
     assert!(session.state.view.overlays.is_empty());
-    assert_eq!(session.state.view.pending, crate::dashboard::state::view::Pending::Nothing);
+    assert_eq!(session.state.view.pending, crate::dashboard::state::view::PendingAction::Nothing);
     session.type_keys("1F");
     answer(&mut session, offer(180 * GIB));
     session.type_keys("90g");
@@ -275,7 +275,7 @@ fn a_start_outdates_the_form_and_w_leads_to_retention() {
     start_broker(&mut session);
     session.assert_readable("The broker is running now.");
     session.type_keys("W");
-    assert!(!matches!(session.state.view.top(), Some(Overlay::FreeSpace(_))));
+    assert!(!matches!(session.state.view.top_overlay(), Some(Overlay::FreeSpace(_))));
     assert_eq!(session.state.view.pane, PaneId::Segments);
 }
 
@@ -296,7 +296,7 @@ fn the_suggested_commands_can_be_read_whole() {
 fn the_form_is_usable_before_the_other_ways_are_found() {
     let mut session = on_pane(false);
     session.type_keys("F");
-    let first = FreeOffer { costless: vec![], ..offer(180 * GIB) };
+    let first = FreeOffer { lossless_advice: vec![], ..offer(180 * GIB) };
     answer(&mut session, first);
     session.type_keys("73g");
     assert!(!session.screen(200, 50).contains("krescue move"));
@@ -338,7 +338,7 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     assert_shows(&mut session, (120, 32), &["cannot be undone"]);
     session.press(KeyCode::Enter);
     let request = requested(&mut session);
-    assert_eq!(request.copies, BackupChoice::None);
+    assert_eq!(request.backup, BackupChoice::None);
     let CleanupGoal::Marked(choices) = request.goal else { panic!("{:?}", request.goal) };
     assert!(
         matches!(
@@ -354,14 +354,14 @@ fn a_backup_of_segments_on_the_same_volume_is_refused() {
     let mut session = on_pane(false);
     session.type_keys(":free 76GiB data1\n");
     let mut here = offer(76 * GIB);
-    here.copies_here = true;
+    here.is_quarantine_here = true;
     answer(&mut session, here);
     session.assert_readable("cannot be undone: no spare volume");
     session.type_keys("n\n");
     assert_eq!(session.take_acts(), []);
     session.assert_readable("A copy needs space on another volume.");
     session.type_keys(" \n");
-    assert_eq!(requested(&mut session).copies, BackupChoice::None);
+    assert_eq!(requested(&mut session).backup, BackupChoice::None);
 }
 
 #[test]
@@ -400,7 +400,7 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
         usage: Usage { files: 1, len: GIB, allocated: GIB },
         written_at: NOW,
     };
-    session.event(Event::Files {
+    session.event(Event::FilesListed {
         dir: dirs()[0].clone(),
         name: "audit-0".to_owned(),
         files: Ok([0, 1000, 2000, 3000].map(file).into()),
@@ -420,7 +420,7 @@ fn the_form_opens_on_the_volume_of_the_selected_partition() {
         let mut session = with_volumes(volumes.into());
         session.type_keys(&format!("2:{name}\nF"));
         let asked = session.take().into_iter().filter_map(|effect| match effect {
-            Effect::OfferFree { dir, .. } => Some(dir),
+            Effect::OfferCleanup { dir, .. } => Some(dir),
             _ => None,
         });
         assert_eq!(asked.collect::<Vec<_>>(), [dirs()[at].clone()], "{name}");
@@ -445,7 +445,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.type_keys("xs");
     let effects = session.take_acts();
     let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
-    let want = CleanupRequest { on: Some(dirs()[0].clone()), ..CleanupRequest::new(CleanupGoal::Leftovers) };
+    let want = CleanupRequest { volume_dir: Some(dirs()[0].clone()), ..CleanupRequest::new(CleanupGoal::Leftovers) };
     assert_eq!(*request, Request::Cleanup(want));
     session.type_keys(":cleanup past-retention orders\n");
     let effects = session.take_acts();
@@ -483,7 +483,7 @@ fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     all.groups = GroupCommits::default();
     all.logs.extend((0..40).map(|number| log(&format!("t{number}"), 0, 1)));
     let mut offer = offer(180 * GIB);
-    offer.notes = vec![all.groups.gaps().unwrap(), "Topic old was deleted.".to_owned()];
+    offer.warnings = vec![all.groups.gaps_text().unwrap(), "Topic old was deleted.".to_owned()];
     let mut session = on_pane(false);
     session.type_keys("F");
     session.event(Event::CleanupCandidates(Arc::new(all)));

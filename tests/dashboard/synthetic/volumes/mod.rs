@@ -14,7 +14,7 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::log::{FindingCode, Usage, UsageByKind, UsageKind};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::volumes::{
-    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, Past, ReplicaLoad, SegmentTimes,
+    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, RecentGrowth, ReplicaLoad, SegmentTimes,
     SizeLimits, SpaceFacts, UsageCause, UsedSample, VolumeFacts, VolumeLoad, VolumeReport, Written,
 };
 use crate::present::facts::{BrokerFacts, BrokerRunState};
@@ -127,7 +127,7 @@ pub(super) fn facts(offline: bool) -> VolumesFacts {
 
 fn on_pane(offline: bool) -> Session {
     let mut session = listed();
-    session.event(Event::Volumes(Ok(Arc::new(facts(offline)))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(facts(offline)))));
     session.type_keys("4");
     session
 }
@@ -145,7 +145,7 @@ fn checked(offline: bool) -> Session {
 
 fn with_volumes(volumes: Vec<VolumeFacts>) -> Session {
     let mut session = listed();
-    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(Event::VolumesMeasured(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
@@ -155,7 +155,7 @@ fn with_volumes(volumes: Vec<VolumeFacts>) -> Session {
 /// Lets the first volume fill at 1 MiB/s, with `seconds` left at the end.
 pub(super) fn fill_in(session: &mut Session, seconds: u64) {
     let volumes = vec![volume(0, seconds, orders(1_000))];
-    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(Event::VolumesMeasured(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
@@ -167,7 +167,7 @@ pub(super) fn fill_in(session: &mut Session, seconds: u64) {
 }
 
 fn start_broker(session: &mut Session) {
-    session.event(Event::Opened(Box::new(BrokerFacts {
+    session.event(Event::BrokerOpened(Box::new(BrokerFacts {
         broker_state: BrokerRunState::Running { pid: Some(812) },
         ..broker()
     })));
@@ -255,7 +255,7 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
         usage: Usage { files: 1, len: mib * MIB, allocated: mib * MIB },
         written_at: Timestamp(NOW.0 - 3_600_000),
     };
-    session.event(Event::Files {
+    session.event(Event::FilesListed {
         dir: dirs()[0].clone(),
         name: "orders-2".to_owned(),
         files: Ok(vec![file(0, "log", 1024), file(0, "index", 1), file(48_211_904, "log", 600)]),
@@ -300,17 +300,17 @@ fn a_walk_shows_its_progress_and_a_later_one_is_shown_only_when_complete() {
     for row in &mut half.report.rows {
         row.facts.usage.is_whole = false;
     }
-    session.event(Event::Volumes(Ok(Arc::new(half.clone()))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(half.clone()))));
     assert_shows(&mut session, (80, 24), &["4 of 9 dirs"]);
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (80, 24), &["xfs, 1.75 TiB ┤"]);
     session.later(59_000);
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
     session.later(1_000);
     assert_eq!(count(&session, &Effect::ReadVolumes), 2);
-    session.event(Event::Volumes(Ok(Arc::new(half))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(half))));
     assert_shows(&mut session, (80, 24), &["counting again"]);
-    session.event(Event::Volumes(Err("no such dir".to_owned())));
+    session.event(Event::VolumesMeasured(Err("no such dir".to_owned())));
     assert_shows(&mut session, (120, 32), &["no such dir"]);
 }
 
@@ -319,7 +319,7 @@ fn a_refresh_during_a_walk_starts_another_walk_after_it() {
     let mut session = listed();
     session.type_keys("4r");
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(facts(false)))));
     assert_eq!(count(&session, &Effect::ReadVolumes), 2);
 }
 
@@ -332,12 +332,12 @@ fn the_overview_samples_often_and_walks_rarely() {
         session.later(5_000);
         measure(&mut session, 9000);
     }
-    assert_eq!(count(&session, &Effect::SampleVolumes), 59);
+    assert_eq!(count(&session, &Effect::MeasureFreeSpace), 59);
     assert_eq!(count(&session, &Effect::ReadVolumes), 0);
     // A sample that does not return is not followed by another one.
     session.later(5_000);
     session.later(5_000);
-    assert_eq!(count(&session, &Effect::SampleVolumes), 60);
+    assert_eq!(count(&session, &Effect::MeasureFreeSpace), 60);
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
 }
 
@@ -368,13 +368,16 @@ fn a_volume_at_its_retention_limit_is_steady_and_has_a_day_of_writes() {
     let facts = volume(0, 1_600 << 10, orders(168 << 10));
     let replica = ReplicaLoad {
         segments: (0..168).map(segment).collect(),
-        begun: Some(hour(0)),
+        begun_at: Some(hour(0)),
         limits: Some(SizeLimits { ms: Some(7 * 86_400_000), deletes: true, ..SizeLimits::NONE }),
         ..ReplicaLoad::new(facts.dir.join("orders-0"), UsageCause::Topic("orders".to_owned()))
     };
     let load = VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW);
     let mut session = with_volumes(vec![facts]);
-    session.event(Event::VolumesPast(vec![Past::of(&VolumeLoad { replicas: Some(vec![replica]), ..load })]));
+    session.event(Event::VolumeHistory(vec![RecentGrowth::measure(&VolumeLoad {
+        replicas: Some(vec![replica]),
+        ..load
+    })]));
     assert_shows(&mut session, (120, 32), &["steady for 24 h (estimated)"]);
     session.type_keys("4");
     assert_shows(&mut session, (120, 32), &["+24.0 GiB", "USED  estimated", "••••"]);
@@ -430,7 +433,7 @@ fn only_proved_bytes_are_promised() {
         session.event(Event::Reclaimable(proved.collect()));
         session.type_keys("4F");
         match session.state.view.overlays.last() {
-            Some(Overlay::FreeSpace(form)) => form.amount.value().to_owned(),
+            Some(Overlay::FreeSpace(form)) => form.amount_input.value().to_owned(),
             _ => panic!("F opened no form"),
         }
     };
@@ -532,6 +535,6 @@ fn the_bar_names_no_files_between_a_cleanup_and_the_next_count() {
     measure(&mut session, 93_000);
     let screen = session.screen(120, 32);
     assert!(!screen.contains('▓') && screen.contains("▒ uncounted"), "{screen}");
-    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::VolumesMeasured(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (120, 32), &["▓"]);
 }

@@ -20,7 +20,7 @@ use krescue::testing::format::quorum_state::QuorumState;
 use krescue::testing::format::record::{Records, plain_records};
 use krescue::testing::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, crc_matches};
 use krescue::testing::format::{offset_index, time_index, txn_index};
-use krescue::testing::metadata::fold_dir;
+use krescue::testing::metadata::fold_metadata_dir;
 
 /// Checks that no frame extends past the end of the input.
 pub(crate) fn batch_framing(bytes: &[u8]) {
@@ -167,7 +167,7 @@ pub(crate) fn metadata_image(bytes: &[u8]) {
 
 fn fold(snapshot: &[u8], log: &[u8]) {
     let names = ["00000000000000000000.log".to_owned(), "00000000000000000007-0000000001.checkpoint".to_owned()];
-    let folded = fold_dir(&names, None, |name, position, count| {
+    let folded = fold_metadata_dir(&names, None, |name, position, count| {
         let file = if name.contains('-') { snapshot } else { log };
         let from = usize::try_from(position).map_or(&[][..], |at| file.get(at..).unwrap_or_default());
         Ok::<_, ()>(from[..count.min(from.len())].to_vec())

@@ -12,7 +12,7 @@ use krescue::testing::format::quantity::{parse_rate, parse_size};
 use krescue::testing::format::text::{decode, host_output as find_hosts};
 use krescue::testing::mirror::{ConnectFile, NamePattern};
 use krescue::testing::observe::server_log::ServerLogReader;
-use krescue::testing::observe::{MetricsAgent, seconds_of, version_of_jar_name};
+use krescue::testing::observe::{MetricsAgent, span_seconds, version_of_jar_name};
 use krescue::testing::settings::{ConfigCheck, parse_topic_config};
 
 const LIMIT: usize = 1 << 20;
@@ -30,7 +30,7 @@ pub(crate) fn values(bytes: &[u8]) {
         assert!(parse_partition(text).ok().is_none_or(|parsed| parsed.partition >= 0 && !parsed.topic.contains('/')));
         let _ = parse_time(text);
         let _ = parse_rate(text);
-        let _ = seconds_of(text);
+        let _ = span_seconds(text);
         let _ = text.parse::<KafkaVersion>();
         let _ = version_of_jar_name(text);
         let _ = Address::parse_list(text);

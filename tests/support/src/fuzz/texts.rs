@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 
 use krescue::testing::cli::grammar;
-use krescue::testing::observe::server_log::{LogLine, StartupEvent, cause};
+use krescue::testing::observe::server_log::{LogLine, StartupEvent, exception_in_line};
 
 /// Parses one argument per line. The result must be a command or a usage error.
 pub(crate) fn arguments(bytes: &[u8]) {
@@ -17,7 +17,7 @@ pub(crate) fn arguments(bytes: &[u8]) {
 /// Parses each line as a line of a broker's server log.
 pub(crate) fn server_log(bytes: &[u8]) {
     for line in String::from_utf8_lossy(bytes).lines() {
-        let _ = cause(line);
+        let _ = exception_in_line(line);
         if let Some(line) = LogLine::parse(line) {
             let _ = StartupEvent::parse(&line);
         }

@@ -1,4 +1,5 @@
-//! The partition that is open in the Recovery pane.
+//! The state of a partition that is open in the Recovery pane: a list of its findings and segments, and the bytes on
+//! disk that the selected line refers to.
 
 use std::path::PathBuf;
 
@@ -14,11 +15,9 @@ pub struct BytesView {
     pub file: PathBuf,
     /// The requested byte position in the file.
     pub position: Position,
-    /// The position of the first of `bytes`.
-    pub from: Position,
-    /// The bytes; fewer where the file ends.
+    /// The position of the first of `bytes`, which may be before the requested one.
+    pub start: Position,
     pub bytes: Vec<u8>,
-    /// The file's length when it was read.
     pub file_len: u64,
     /// The fields decoded from the bytes at `position`.
     pub fields: Vec<DecodedField>,
@@ -30,8 +29,7 @@ pub struct DecodedField {
     /// The name of the field in Kafka's source.
     pub name: &'static str,
     pub value: String,
-    /// The reason why the value is invalid, if it is.
-    pub wrong: Option<String>,
+    pub problem: Option<String>,
 }
 
 /// A line of an open partition.
@@ -51,36 +49,34 @@ impl DetailItem<'_> {
     }
 }
 
-/// A partition that is open in the Recovery pane.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartitionDetail {
-    pub log: LogId,
+    pub row_id: LogId,
     pub cursor: usize,
     /// The bytes of the line under the cursor, once they were read.
     pub bytes: Option<BytesView>,
-    /// The file and position whose bytes were requested last.
-    pub asked: Option<(PathBuf, Position)>,
+    pub requested_position: Option<(PathBuf, Position)>,
 }
 
 impl PartitionDetail {
-    pub fn new(log: LogId) -> Self {
-        Self { log, cursor: 0, bytes: None, asked: None }
+    pub fn new(row_id: LogId) -> Self {
+        Self { row_id, cursor: 0, bytes: None, requested_position: None }
     }
 
     /// Returns the lines of the partition: its findings, then its segments.
     pub(crate) fn items<'a>(world: &'a World, row: &'a PartitionRow) -> Vec<DetailItem<'a>> {
-        let segments = world.logs.planned(row).into_iter().flat_map(|plan| &plan.segments);
+        let segments = world.logs.partition_plan(row).into_iter().flat_map(|plan| &plan.segments);
         row.findings.iter().map(DetailItem::Finding).chain(segments.map(DetailItem::Segment)).collect()
     }
 
-    pub(crate) fn selected<'a>(&self, world: &'a World) -> Option<DetailItem<'a>> {
-        Self::items(world, world.logs.row(self.log)?).get(self.cursor).copied()
+    pub(crate) fn selected_item<'a>(&self, world: &'a World) -> Option<DetailItem<'a>> {
+        Self::items(world, world.logs.row(self.row_id)?).get(self.cursor).copied()
     }
 
-    /// Returns the file and the position that the selected line refers to.
-    pub fn place(&self, world: &World) -> Option<(PathBuf, Position)> {
-        let row = world.logs.row(self.log)?;
-        let item = self.selected(world)?;
+    /// Returns the file and the position of the selected line. For a segment, that is where its damage begins.
+    pub fn selected_position(&self, world: &World) -> Option<(PathBuf, Position)> {
+        let row = world.logs.row(self.row_id)?;
+        let item = self.selected_item(world)?;
         let position = match item {
             DetailItem::Finding(finding) => finding.position,
             DetailItem::Segment(segment) => segment.valid_bytes.filter(|&end| end < segment.bytes).map(Position),

@@ -1,7 +1,7 @@
-//! The rows of the Recovery pane: their order, the fold of healthy partitions, the selection and the marks.
+//! Builds the table of the Recovery pane, which lists the host's partitions and the findings about its log dirs.
 //!
-//! A *fold* is one row that stands for many partitions, and a *mark* selects a partition for an action (Space). The
-//! `Digest` has the sums and the most urgent rows of the whole host. It is computed once for each change.
+//! `RecoveryTable` sorts and filters the rows, and keeps the cursor. It *folds* healthy partitions into one row.
+//! `HostDigest` has the sums and the most urgent rows of the whole host. Both are computed once for each change.
 
 pub(crate) mod column;
 pub(crate) mod detail;
@@ -10,8 +10,8 @@ pub(crate) mod progress;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::column::LogColumn;
-use crate::dashboard::kit::{Direction, Filter, MIN_FOLDED, RowFold, Sort, cursor};
+use self::column::RecoveryColumn;
+use crate::dashboard::kit::{Filter, MIN_FOLDED_ROWS, RowFold, Sort, SortDirection, cursor};
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::{DirRow, LogId, PartitionRow};
 use crate::dashboard::state::logs::status::RowStatus;
@@ -24,12 +24,13 @@ const MAX_TOP_ROWS: usize = 200;
 const MAX_ABOVE_PROGRESS: usize = 2;
 
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct LogTable {
-    pub sort: Sort<LogColumn>,
+pub struct RecoveryTable {
+    pub sort: Sort<RecoveryColumn>,
     pub filter: Filter,
-    pub marks: BTreeSet<LogId>,
-    /// The page of text that replaces the table, if one is open.
-    pub(crate) page: Option<RecoveryPage>,
+    /// The operator marks them with Space, for an action on all of them.
+    pub marked_partitions: BTreeSet<LogId>,
+    /// A page of text replaces the table while it is open.
+    pub(crate) open_page: Option<RecoveryPage>,
     /// The first visible line of the open page, or of the text of the open partition.
     pub(crate) scroll: usize,
     pub(crate) selected_entry: Option<RecoveryRow>,
@@ -38,115 +39,121 @@ pub struct LogTable {
     /// All partitions by name. It is kept between refreshes, because sorting a sorted list takes one pass.
     by_name: Vec<LogId>,
     /// The partitions that pass the filter in their order, folded ones included.
-    pub(crate) order: Vec<LogId>,
+    pub(crate) sorted_partitions: Vec<LogId>,
+    /// The rows on screen.
     pub(crate) entries: Vec<RecoveryRow>,
-    /// The healthy partitions that the closed fold hides.
-    pub(crate) folded: Vec<LogId>,
+    pub(crate) folded_healthy: Vec<LogId>,
     /// The sums of the whole host, which no filter changes.
-    pub(crate) digest: Digest,
-    pub(crate) is_fresh: bool,
+    pub(crate) digest: HostDigest,
+    pub(crate) is_up_to_date: bool,
 }
 
-impl LogTable {
-    /// Marks the rows as stale, so that the next `refresh` sorts them again.
-    pub(crate) fn touch(&mut self) {
-        self.is_fresh = false;
+impl RecoveryTable {
+    pub(crate) fn mark_outdated(&mut self) {
+        self.is_up_to_date = false;
     }
 
-    /// Returns the selected partition; `None` if the cursor is on another kind of row.
-    pub(crate) fn selected(&self) -> Option<LogId> {
+    pub(crate) fn selected_partition(&self) -> Option<LogId> {
         match self.selected_entry? {
             RecoveryRow::Partition(id) => Some(id),
-            RecoveryRow::Finding { .. } | RecoveryRow::Healthy | RecoveryRow::Minor => None,
+            RecoveryRow::Finding { .. } | RecoveryRow::HealthyFold | RecoveryRow::MinorFold => None,
         }
     }
 
-    pub(crate) fn entry_cursor(&self) -> Option<usize> {
+    pub(crate) fn cursor_index(&self) -> Option<usize> {
         let selected = self.selected_entry?;
         self.entries.iter().position(|&entry| entry == selected)
     }
 
     /// Sorts the rows again if they, the filter or the order changed. The selection stays on its row.
     pub fn refresh(&mut self, logs: &Logs) {
-        if std::mem::replace(&mut self.is_fresh, true) {
+        if self.is_up_to_date {
             return;
         }
-        let place = self.entry_cursor();
+        self.is_up_to_date = true;
+        let old_cursor = self.cursor_index();
         let mut rows = logs.sorted_by_name(&mut self.by_name);
-        self.digest = Digest::of_rows(logs, &rows);
-        rows.retain(|row| self.passes(logs, row));
+        self.digest = HostDigest::new(logs, &rows);
+        rows.retain(|row| self.matches_filter(logs, row));
         self.sort_rows(logs, &mut rows);
-        self.order = rows.iter().map(|row| row.id).collect();
-        self.marks.retain(|&id| logs.row(id).is_some());
-        self.arrange(logs, &rows);
+        self.sorted_partitions = rows.iter().map(|row| row.id).collect();
+        self.marked_partitions.retain(|&id| logs.row(id).is_some());
+        self.build_entries(logs, &rows);
         if self.anchor == CursorAnchor::Top {
             let is_metadata = |row: &PartitionRow| row.status() == RowStatus::MetadataLog;
             let first = self.entries.first().copied();
-            self.selected_entry = first.filter(|entry| !entry.row(logs).is_some_and(is_metadata));
-        } else if self.entry_cursor().is_none() {
-            self.selected_entry = cursor::moved_row(&self.entries, place, 0).copied();
+            self.selected_entry = first.filter(|entry| !entry.partition(logs).is_some_and(is_metadata));
+        } else if self.cursor_index().is_none() {
+            self.selected_entry = cursor::moved_row(&self.entries, old_cursor, 0).copied();
         }
     }
 
-    fn passes(&self, logs: &Logs, row: &PartitionRow) -> bool {
+    fn matches_filter(&self, logs: &Logs, row: &PartitionRow) -> bool {
         if !self.filter.is_active() {
             return true;
         }
         let dir = logs.dir_of(row).map_or("", |dir| dir.label.as_str());
         let findings = row.findings.iter().map(|finding| finding.text.as_str());
-        let texts = [row.dir_name.as_str(), dir, row.keyword(), row.label()];
-        self.filter.lets_pass(texts.into_iter().chain(findings))
+        let texts = [row.dir_name.as_str(), dir, row.filter_keyword(), row.status_label()];
+        self.filter.accepts(texts.into_iter().chain(findings))
     }
 
     /// Sorts `rows`, which come in the order of their names. The sort is stable, so names break ties.
     fn sort_rows(&self, logs: &Logs, rows: &mut [&PartitionRow]) {
         let direction = self.sort.direction;
         match self.sort.column {
-            LogColumn::Partition if direction == Direction::Turned => rows.reverse(),
-            LogColumn::Partition => {}
-            LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|dir| &dir.label)),
-            LogColumn::State => {
-                let crash_cost = |row: &PartitionRow| if logs.sample.is_some() { row.startup_reads } else { None };
-                direction.sort(rows, |row| (row.priority(), row.is_minor(), Reverse(crash_cost(row))));
+            RecoveryColumn::Partition if direction == SortDirection::Reversed => rows.reverse(),
+            RecoveryColumn::Partition => {}
+            RecoveryColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|dir| &dir.label)),
+            RecoveryColumn::State => {
+                // `sample` is set while the broker runs. The partitions that a crash would cost the most then come
+                // first.
+                let crash_cost = |row: &PartitionRow| if logs.sample.is_some() { row.startup_read_bytes } else { None };
+                direction.sort(rows, |row| (row.urgency_key(), row.is_empty_or_internal(), Reverse(crash_cost(row))));
             }
-            LogColumn::Segments => direction.sort(rows, |row| Reverse(row.segments)),
-            LogColumn::Bytes => direction.sort(rows, |row| Reverse(row.bytes)),
-            LogColumn::Offsets => direction.sort(rows, |row| Reverse(row.loss())),
-            LogColumn::Finding => direction.sort(rows, |row| Reverse(row.severity())),
+            RecoveryColumn::Segments => direction.sort(rows, |row| Reverse(row.segments)),
+            RecoveryColumn::Bytes => direction.sort(rows, |row| Reverse(row.bytes)),
+            RecoveryColumn::Loss => direction.sort(rows, |row| Reverse(row.loss())),
+            RecoveryColumn::Finding => direction.sort(rows, |row| Reverse(row.severity())),
         }
+        // The metadata log comes last in every order, unless it has a problem.
         rows.order_by_cached_key(|row| row.is_metadata_log() && !row.status().is_problem());
     }
 
-    /// Builds the rows of the table. Only the default order without a filter has folds.
-    fn arrange(&mut self, logs: &Logs, rows: &[&PartitionRow]) {
-        self.folded.clear();
-        let is_default = self.sort == Sort::default();
-        let passes = |entry: &RecoveryRow| {
+    /// Adds the findings and the folds to the partitions. Only the default order without a filter has folds.
+    fn build_entries(&mut self, logs: &Logs, rows: &[&PartitionRow]) {
+        self.folded_healthy.clear();
+        let is_by_urgency = self.sort == Sort::default();
+        let matches_filter = |entry: &RecoveryRow| {
             entry.finding(logs).is_none_or(|(dir, finding)| {
                 let texts = [dir.label.as_str(), finding.text.as_str()];
-                self.filter.lets_pass(texts.into_iter())
+                self.filter.accepts(texts.into_iter())
             })
         };
-        self.entries = with_findings(logs, rows, is_default).into_iter().filter(passes).collect();
-        if is_default && !self.filter.is_active() {
-            self.fold_into(RecoveryRow::Healthy, logs, |row| row.status() == RowStatus::Ok);
-            self.fold_into(RecoveryRow::Minor, logs, PartitionRow::is_unread_minor);
+        self.entries = merge_with_findings(logs, rows, is_by_urgency).into_iter().filter(matches_filter).collect();
+        if is_by_urgency && !self.filter.is_active() {
+            self.fold_into(RecoveryRow::HealthyFold, logs, |row| row.status() == RowStatus::Ok);
+            self.fold_into(RecoveryRow::MinorFold, logs, PartitionRow::is_unscanned_minor);
         }
     }
 
     /// Puts the row `fold` before the partitions that it stands for, and hides them while it is closed.
     fn fold_into(&mut self, fold: RecoveryRow, logs: &Logs, belongs: fn(&PartitionRow) -> bool) {
-        let is_member = |entry: &RecoveryRow| entry.row(logs).is_some_and(belongs);
+        let is_member = |entry: &RecoveryRow| entry.partition(logs).is_some_and(belongs);
         let Some(first) = self.entries.iter().position(is_member) else { return };
-        if self.entries.iter().filter(|entry| is_member(entry)).count() < MIN_FOLDED {
+        if self.entries.iter().filter(|entry| is_member(entry)).count() < MIN_FOLDED_ROWS {
             return;
         }
         if self.fold == RowFold::Closed {
             // A partition never disappears from under the cursor, and neither does a mark.
-            let pinned = if self.anchor == CursorAnchor::Row { self.selected() } else { None };
+            let pinned = if self.anchor == CursorAnchor::Row { self.selected_partition() } else { None };
             self.entries.retain(|entry| match *entry {
-                RecoveryRow::Partition(id) if is_member(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
-                    self.folded.extend((fold == RecoveryRow::Healthy).then_some(id));
+                RecoveryRow::Partition(id)
+                    if is_member(entry) && pinned != Some(id) && !self.marked_partitions.contains(&id) =>
+                {
+                    if fold == RecoveryRow::HealthyFold {
+                        self.folded_healthy.push(id);
+                    }
                     false
                 }
                 _ => true,
@@ -159,35 +166,34 @@ impl LogTable {
     pub fn select(&mut self, id: LogId) {
         self.anchor = CursorAnchor::Row;
         self.selected_entry = Some(RecoveryRow::Partition(id));
-        self.page = None;
+        self.open_page = None;
         self.scroll = 0;
-        self.touch();
+        self.mark_outdated();
     }
 
-    /// Moves the cursor by `rows`, and stops at both ends.
     pub(crate) fn move_by(&mut self, rows: isize) {
         self.anchor = CursorAnchor::Row;
-        self.selected_entry = cursor::moved_row(&self.entries, self.entry_cursor(), rows).copied();
+        self.selected_entry = cursor::moved_row(&self.entries, self.cursor_index(), rows).copied();
     }
 
-    pub(crate) fn open(&mut self, page: RecoveryPage) {
-        if page == RecoveryPage::Selected {
+    pub(crate) fn show_page(&mut self, page: RecoveryPage) {
+        if page == RecoveryPage::SelectedRow {
             self.anchor = CursorAnchor::Row;
         }
-        (self.page, self.scroll) = (Some(page), 0);
+        self.open_page = Some(page);
+        self.scroll = 0;
     }
 
-    /// Lists the folded partitions, or folds them again.
     pub(crate) fn toggle_fold(&mut self) {
         self.fold.toggle();
-        self.touch();
+        self.mark_outdated();
     }
 
     /// Marks or unmarks the selected partition, and moves to the next row.
     pub(crate) fn toggle_mark(&mut self) {
-        if let Some(id) = self.selected() {
-            if !self.marks.remove(&id) {
-                self.marks.insert(id);
+        if let Some(id) = self.selected_partition() {
+            if !self.marked_partitions.remove(&id) {
+                self.marked_partitions.insert(id);
             }
             self.move_by(1);
         }
@@ -199,7 +205,7 @@ pub(crate) enum RecoveryPage {
     /// The facts about the broker and its startup.
     Broker,
     /// The whole explanation of the selected row.
-    Selected,
+    SelectedRow,
 }
 
 /// Where the cursor stays when rows move.
@@ -208,29 +214,28 @@ enum CursorAnchor {
     /// On the first row, until the operator moves it.
     #[default]
     Top,
-    /// On the selected row.
     Row,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RecoveryRow {
     Partition(LogId),
-    /// A finding about a log dir or the host.
+    /// A finding about a log dir or the host, by its index among the findings of log dir number `dir`.
     Finding {
         dir: usize,
         index: usize,
     },
-    /// The line that stands for all healthy partitions.
-    Healthy,
-    /// The line that stands for the empty and internal partitions that have no result yet.
-    Minor,
+    /// The row that stands for the partitions without damage.
+    HealthyFold,
+    /// The row that stands for the empty and internal partitions that have no result yet.
+    MinorFold,
 }
 
 impl RecoveryRow {
-    pub(crate) fn row(self, logs: &Logs) -> Option<&PartitionRow> {
+    pub(crate) fn partition(self, logs: &Logs) -> Option<&PartitionRow> {
         match self {
             Self::Partition(id) => logs.row(id),
-            Self::Finding { .. } | Self::Healthy | Self::Minor => None,
+            Self::Finding { .. } | Self::HealthyFold | Self::MinorFold => None,
         }
     }
 
@@ -251,8 +256,8 @@ pub(crate) struct PartitionTally {
     pub(crate) segments: u64,
     /// The size of the `.log` files.
     pub(crate) bytes: u64,
-    /// Whether `bytes` lacks a partition that was not listed because Kafka cannot load it.
-    pub(crate) lacks_bytes: bool,
+    /// Whether `bytes` leaves out a partition whose size is unknown because Kafka cannot load it.
+    pub(crate) is_size_incomplete: bool,
     /// The bytes that Kafka reads at startup, of the partitions for which that is known.
     pub(crate) startup_bytes: u64,
 }
@@ -263,8 +268,8 @@ impl PartitionTally {
         self.partitions += 1;
         self.segments = self.segments.saturating_add(row.segments.unwrap_or(0));
         self.bytes = self.bytes.saturating_add(row.bytes.unwrap_or(0));
-        self.lacks_bytes |= row.bytes.is_none() && status.is_problem();
-        let reads = row.startup_reads.unwrap_or(0);
+        self.is_size_incomplete |= row.bytes.is_none() && status.is_problem();
+        let reads = row.startup_read_bytes.unwrap_or(0);
         self.startup_bytes = self.startup_bytes.saturating_add(reads);
     }
 
@@ -272,59 +277,61 @@ impl PartitionTally {
         self.by_status.get(&status).copied().unwrap_or(0)
     }
 
-    pub(crate) fn problems(&self) -> u64 {
+    pub(crate) fn problem_count(&self) -> u64 {
         let problems = self.by_status.iter().filter(|(status, _)| status.is_problem());
         problems.map(|(_, count)| count).sum()
     }
 }
 
-/// The state of all partitions at a glance.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct Digest {
+pub(crate) struct HostDigest {
     pub(crate) total: PartitionTally,
-    /// One tally for each log dir.
-    pub(crate) dirs: Vec<PartitionTally>,
+    pub(crate) by_dir: Vec<PartitionTally>,
     pub(crate) healthy: PartitionTally,
-    /// The partitions of [`RecoveryRow::Minor`].
-    pub(crate) unread_minor: PartitionTally,
+    /// The empty and internal partitions that have no result yet.
+    pub(crate) unscanned_minor: PartitionTally,
     /// The partitions of which Kafka would delete valid records, and for which no repair is chosen yet.
-    pub(crate) undecided: Vec<LogId>,
+    pub(crate) needing_decision: Vec<LogId>,
     /// The findings about log dirs and the host that block startup or lose data.
     pub(crate) host_problems: u64,
     pub(crate) host_warnings: u64,
     /// The first rows that are neither healthy nor waiting, most urgent first.
-    pub(crate) notable: Vec<RecoveryRow>,
+    pub(crate) notable_rows: Vec<RecoveryRow>,
     /// The other partitions, healthy ones first.
-    pub(crate) quiet: Vec<LogId>,
+    pub(crate) other_partitions: Vec<LogId>,
     /// The first partitions that Kafka would recover after a crash, the most bytes first. None is empty or internal.
-    pub(crate) costliest: Vec<LogId>,
+    pub(crate) costliest_to_recover: Vec<LogId>,
     pub(crate) in_progress: Vec<LogId>,
 }
 
-impl Digest {
+impl HostDigest {
     /// Sums up `rows`, which are all listed rows in the order of their names.
-    fn of_rows(logs: &Logs, rows: &[&PartitionRow]) -> Self {
-        let mut digest = Self { dirs: vec![PartitionTally::default(); logs.dirs.len()], ..Self::default() };
+    fn new(logs: &Logs, rows: &[&PartitionRow]) -> Self {
+        let mut digest = Self { by_dir: vec![PartitionTally::default(); logs.dirs.len()], ..Self::default() };
         let mut notable = Vec::new();
-        let mut unread = Vec::new();
+        let mut unscanned = Vec::new();
         for &row in rows {
             let status = row.status();
             match status {
                 RowStatus::MetadataLog => continue,
-                RowStatus::Ok => digest.quiet.push(row.id),
-                RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped => unread.push(row.id),
+                RowStatus::Ok => digest.other_partitions.push(row.id),
+                RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped => unscanned.push(row.id),
                 _ => notable.push(row),
             }
             digest.add(row, status);
         }
-        digest.quiet.extend(unread);
-        let mut costly: Vec<&PartitionRow> =
-            rows.iter().copied().filter(|row| row.startup_reads > Some(0) && !row.is_minor()).collect();
-        costly.order_by_key(|row| Reverse(row.startup_reads));
-        digest.costliest = costly.iter().take(MAX_TOP_ROWS).map(|row| row.id).collect();
-        notable.order_by_cached_key(|row| row.priority());
+        digest.other_partitions.extend(unscanned);
+        let mut costly: Vec<&PartitionRow> = rows
+            .iter()
+            .copied()
+            .filter(|row| row.startup_read_bytes > Some(0) && !row.is_empty_or_internal())
+            .collect();
+        costly.order_by_key(|row| Reverse(row.startup_read_bytes));
+        digest.costliest_to_recover = costly.iter().take(MAX_TOP_ROWS).map(|row| row.id).collect();
+        notable.order_by_cached_key(|row| row.urgency_key());
         notable.truncate(MAX_TOP_ROWS);
-        digest.notable = with_findings(logs, &notable, true);
+        let is_by_urgency = true;
+        digest.notable_rows = merge_with_findings(logs, &notable, is_by_urgency);
         for finding in logs.dirs.iter().flat_map(|dir| &dir.findings) {
             digest.host_problems += u64::from(finding.severity >= Severity::Loss);
             digest.host_warnings += u64::from(finding.severity == Severity::Warning);
@@ -334,16 +341,16 @@ impl Digest {
 
     fn add(&mut self, row: &PartitionRow, status: RowStatus) {
         self.total.add(row, status);
-        if let Some(dir) = self.dirs.get_mut(row.dir) {
+        if let Some(dir) = self.by_dir.get_mut(row.dir) {
             dir.add(row, status);
         }
-        if row.is_unread_minor() {
-            self.unread_minor.add(row, status);
+        if row.is_unscanned_minor() {
+            self.unscanned_minor.add(row, status);
         }
         match status {
             RowStatus::Ok => self.healthy.add(row, status),
             RowStatus::InProgress => self.in_progress.push(row.id),
-            RowStatus::NeedsDecision | RowStatus::Postponed => self.undecided.push(row.id),
+            RowStatus::NeedsDecision | RowStatus::Postponed => self.needing_decision.push(row.id),
             _ => {}
         }
     }
@@ -353,7 +360,7 @@ impl Digest {
 ///
 /// If the rows are sorted by urgency, each finding goes to its place among them. Otherwise the findings come last, so
 /// that the rows that the operator sorted for are on top.
-fn with_findings(logs: &Logs, rows: &[&PartitionRow], is_by_urgency: bool) -> Vec<RecoveryRow> {
+fn merge_with_findings(logs: &Logs, rows: &[&PartitionRow], is_by_urgency: bool) -> Vec<RecoveryRow> {
     let findings = |severity: Severity| {
         logs.dirs.iter().enumerate().flat_map(move |(dir, row)| {
             let all = row.findings.iter().enumerate();
@@ -363,15 +370,15 @@ fn with_findings(logs: &Logs, rows: &[&PartitionRow], is_by_urgency: bool) -> Ve
     };
     let mut rest = rows.iter().peekable();
     let mut entries = Vec::with_capacity(rows.len());
-    // Each tuple puts the findings of a severity with the indexes in `range` before the first row of status `before`.
-    // Only a few losses precede the rows in progress, so that a long list does not push their bars off the screen.
-    for (severity, before, range) in [
+    // Each tuple places the findings of a severity, or a range of them, before the first row of a status. Only a few
+    // losses precede the rows in progress, so that a long list does not push their bars off the screen.
+    for (severity, before_status, range) in [
         (Severity::Fatal, RowStatus::NeedsDecision, 0..usize::MAX),
         (Severity::Loss, RowStatus::InProgress, 0..MAX_ABOVE_PROGRESS),
         (Severity::Loss, RowStatus::ToTrim, MAX_ABOVE_PROGRESS..usize::MAX),
         (Severity::Warning, RowStatus::Ok, 0..usize::MAX),
     ] {
-        while let Some(row) = rest.next_if(|row| !is_by_urgency || row.status() < before) {
+        while let Some(row) = rest.next_if(|row| !is_by_urgency || row.status() < before_status) {
             entries.push(RecoveryRow::Partition(row.id));
         }
         entries.extend(findings(severity).take(range.end).skip(range.start));
@@ -406,15 +413,15 @@ mod tests {
         logs
     }
 
-    fn names(table: &LogTable, logs: &Logs) -> Vec<String> {
+    fn names(table: &RecoveryTable, logs: &Logs) -> Vec<String> {
         let name = |&id: &LogId| logs.row(id).unwrap().dir_name.clone();
-        table.order.iter().map(name).collect()
+        table.sorted_partitions.iter().map(name).collect()
     }
 
     #[test]
     fn partitions_sort_by_number() {
         let logs = logs(&[("t-10", 1), ("t-9", 1), ("a-1", 1)]);
-        let mut table = LogTable::default();
+        let mut table = RecoveryTable::default();
         table.refresh(&logs);
         assert_eq!(names(&table, &logs), ["a-1", "t-9", "t-10"]);
     }
@@ -422,21 +429,21 @@ mod tests {
     #[test]
     fn the_selection_stays_on_its_partition_when_rows_move() {
         let logs = logs(&[("a-0", 1), ("b-0", 2), ("c-0", 3)]);
-        let mut table = LogTable::default();
+        let mut table = RecoveryTable::default();
         table.refresh(&logs);
         table.move_by(2);
-        let selected = table.selected();
-        table.sort = Sort::by(LogColumn::Bytes);
-        table.touch();
+        let selected = table.selected_partition();
+        table.sort = Sort::by(RecoveryColumn::Bytes);
+        table.mark_outdated();
         table.refresh(&logs);
         assert_eq!(names(&table, &logs), ["c-0", "b-0", "a-0"]);
-        assert_eq!((table.selected(), table.order.first().copied()), (selected, selected));
+        assert_eq!((table.selected_partition(), table.sorted_partitions.first().copied()), (selected, selected));
     }
 
     #[test]
     fn a_filter_hides_or_inverts_and_a_bad_one_hides_nothing() {
         let logs = logs(&[("orders-0", 1), ("clicks-0", 2)]);
-        let mut table = LogTable::default();
+        let mut table = RecoveryTable::default();
         for (text, want) in [
             ("ORD", &["orders-0"][..]),
             ("!ord", &["clicks-0"]),
@@ -445,18 +452,18 @@ mod tests {
             ("nothing", &[]),
         ] {
             table.filter = Filter::new(text);
-            table.touch();
+            table.mark_outdated();
             table.refresh(&logs);
             assert_eq!(names(&table, &logs), want, "{text}");
         }
         assert!(Filter::new("(").error().is_some());
-        assert_eq!(table.selected(), None);
+        assert_eq!(table.selected_partition(), None);
     }
 
     #[test]
     fn columns_are_found_by_their_beginning() {
-        assert_eq!(LogColumn::parse("size"), Some(LogColumn::Bytes));
-        assert_eq!(LogColumn::parse("se"), Some(LogColumn::Segments));
-        assert_eq!(LogColumn::parse(""), None);
+        assert_eq!(RecoveryColumn::parse("size"), Some(RecoveryColumn::Bytes));
+        assert_eq!(RecoveryColumn::parse("se"), Some(RecoveryColumn::Segments));
+        assert_eq!(RecoveryColumn::parse(""), None);
     }
 }

@@ -1,4 +1,5 @@
-//! Short texts for findings, plan steps and the Recovery pane.
+//! The texts of the Recovery pane. This file has what they share: a paragraph with a label, the urgency that colors a
+//! text, and the short labels of a partition's worst finding and loss.
 
 pub(crate) mod explain;
 pub(crate) mod host;
@@ -10,10 +11,9 @@ use crate::dashboard::state::logs::status::{RowLoss, RowStatus};
 use crate::dashboard::state::startup::WatchedStartup;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, Severity};
-use crate::present::recovery::{finding, finding_label};
+use crate::present::recovery::{finding_label, finding_text};
 use crate::present::text::{self, capitalized};
 
-/// A paragraph with an optional label before it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LabelledNote {
     pub(crate) label: &'static str,
@@ -31,7 +31,7 @@ impl LabelledNote {
         Self::new("", text)
     }
 
-    pub(crate) fn with(mut self, urgency: impl Into<Option<Urgency>>) -> Self {
+    pub(crate) fn with_urgency(mut self, urgency: impl Into<Option<Urgency>>) -> Self {
         self.urgency = urgency.into();
         self
     }
@@ -40,7 +40,7 @@ impl LabelledNote {
 pub(crate) fn severity_urgency(severity: Severity) -> Option<Urgency> {
     match severity {
         Severity::Routine => None,
-        Severity::Warning => Some(Urgency::Work),
+        Severity::Warning => Some(Urgency::NeedsAction),
         Severity::Loss | Severity::Fatal => Some(Urgency::Danger),
     }
 }
@@ -52,9 +52,9 @@ pub(crate) fn status_urgency(status: RowStatus) -> Option<Urgency> {
         | RowStatus::ToChange
         | RowStatus::Trimmed
         | RowStatus::Changed
-        | RowStatus::Warning => Some(Urgency::Work),
+        | RowStatus::Warning => Some(Urgency::NeedsAction),
         _ if status.is_problem() => Some(Urgency::Danger),
-        RowStatus::InProgress => Some(Urgency::Busy),
+        RowStatus::InProgress => Some(Urgency::InProgress),
         RowStatus::Ok => Some(Urgency::Fine),
         _ => None,
     }
@@ -62,32 +62,34 @@ pub(crate) fn status_urgency(status: RowStatus) -> Option<Urgency> {
 
 /// Returns the urgency of what a partition loses. Records that Kafka refetches are no loss.
 pub(crate) fn loss_urgency(logs: &Logs, row: &PartitionRow) -> Option<Urgency> {
-    if logs.is_refetched(row) { Some(Urgency::Work) } else { status_urgency(row.status()) }
+    if logs.is_refetched(row) { Some(Urgency::NeedsAction) } else { status_urgency(row.status()) }
 }
 
 /// Returns a label for the worst finding of a partition that always fits a table cell.
 pub(crate) fn row_finding_label(row: &PartitionRow) -> String {
-    row_label(row, |row_finding| capitalized(&finding(row_finding)))
+    row_label(row, |row_finding| capitalized(&finding_text(row_finding)))
 }
 
-/// Returns [`row_finding_label`] without the place of the finding.
-pub(crate) fn row_finding_kind(row: &PartitionRow) -> String {
+/// Returns [`row_finding_label`] without the place of the finding, such as its offset.
+pub(crate) fn short_row_finding_label(row: &PartitionRow) -> String {
     row_label(row, finding_label)
 }
 
+/// Names what a startup did to the partition, or else its worst finding. A startup makes most older findings obsolete.
+/// `row.startup` is set if the row describes a Kafka startup, which does not repair what is `Damaged`.
 fn row_label(row: &PartitionRow, describe: fn(&Finding) -> String) -> String {
-    match (row.startup.as_ref().map(|startup| startup.damage), row.status()) {
-        (_, RowStatus::MetadataLog) => "Not part of a scan".to_owned(),
-        (Some(Some(StartupDamage::Truncated)), _) => "Truncated by Kafka".to_owned(),
-        (Some(Some(StartupDamage::SegmentEmptied)), _) => "Segment emptied".to_owned(),
-        (Some(Some(StartupDamage::SegmentsDeleted)), _) => "Segments deleted".to_owned(),
-        (Some(_), status) if status != RowStatus::Damaged => String::new(),
-        (_, RowStatus::Waiting) => String::new(),
-        _ => row.worst().map_or_default(describe),
+    let status = row.status();
+    match row.startup.as_ref().and_then(|startup| startup.damage) {
+        _ if status == RowStatus::MetadataLog => "Not part of a scan".to_owned(),
+        Some(StartupDamage::Truncated) => "Truncated by Kafka".to_owned(),
+        Some(StartupDamage::SegmentEmptied) => "Segment emptied".to_owned(),
+        Some(StartupDamage::SegmentsDeleted) => "Segments deleted".to_owned(),
+        _ if status == RowStatus::Waiting || row.startup.is_some() && status != RowStatus::Damaged => String::new(),
+        _ => row.worst_finding().map_or_default(describe),
     }
 }
 
-/// Returns a loss in records, or in bytes if it has no valid records or they were not counted. `None` if nothing is lost.
+/// Returns a loss in records, or in bytes if no valid records were counted; `None` if nothing is lost.
 pub(crate) fn loss_label(loss: RowLoss) -> Option<String> {
     match (loss.records, loss.bytes) {
         (Some(records @ 1..), _) => Some(text::plural(records, "record", "records")),
@@ -96,16 +98,15 @@ pub(crate) fn loss_label(loss: RowLoss) -> Option<String> {
     }
 }
 
-/// Returns the startup that the rows describe: one in progress, or one that no scan has followed.
+/// Returns the Kafka startup that the rows describe: one in progress, or one that no scan has followed.
 pub(crate) fn current_startup(world: &World) -> Option<&WatchedStartup> {
     let startup = world.startup.as_ref()?;
     let work = world.work.as_ref();
-    let is_replaced = work.is_some_and(|work| work.started > startup.seen);
-    (startup.goes_on() || !is_replaced).then_some(startup)
+    let is_replaced = work.is_some_and(|work| work.started_at > startup.first_seen_at);
+    (startup.is_in_progress() || !is_replaced).then_some(startup)
 }
 
-/// Formats a measured time.
-fn elapsed(ms: i64) -> String {
+fn elapsed_text(ms: i64) -> String {
     match u64::try_from(ms).unwrap_or(0) {
         0..100 => "under 0.1 s".to_owned(),
         ms @ 100..10_000 => format!("{}.{} s", ms / 1000, ms % 1000 / 100),
@@ -116,7 +117,7 @@ fn elapsed(ms: i64) -> String {
 #[cfg(test)]
 mod tests {
     use crate::plan::{Quarantine, Step, StepAction};
-    use crate::present::recovery::step;
+    use crate::present::recovery::step_text;
     use crate::present::text::sentence;
 
     #[test]
@@ -137,7 +138,7 @@ mod tests {
             after_sync: false,
             reason: String::new(),
         };
-        assert_eq!(step(&trim("0.timeindex")), "trim 0.timeindex to 192 B");
-        assert_eq!(step(&trim("0.log")), "truncate 0.log at byte 192 (−9.99 MiB)");
+        assert_eq!(step_text(&trim("0.timeindex")), "trim 0.timeindex to 192 B");
+        assert_eq!(step_text(&trim("0.log")), "truncate 0.log at byte 192 (−9.99 MiB)");
     }
 }

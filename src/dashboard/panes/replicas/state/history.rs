@@ -1,10 +1,9 @@
-//! The lag of each replica and each broker over the last minutes, for the Replicas pane. A *sample* is one poll of the
-//! cluster.
+//! Keeps the lag of each replica and each broker over the last minutes. A *sample* is one poll of the cluster.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::ReplicaKey;
-use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::cluster::{InSyncEstimate, ReplicaRow};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::{Offset, Timestamp};
 
@@ -12,11 +11,11 @@ use crate::terms::{Offset, Timestamp};
 const MAX_POINTS: usize = 128;
 /// Samples that follow each other more closely than this add no point.
 const MIN_STEP_MS: i64 = 2_500;
-/// A broker counts as not catching up once its replicas have said so for this long. Followers pause between bursts.
+/// An estimate that a broker never catches up must last this long to count, because followers pause between bursts.
 const ALARM_DELAY_MS: i64 = 20_000;
 
 /// The lag in records over time, oldest first. Samples with an unknown lag are left out.
-pub(crate) type Points = Vec<(Timestamp, u64)>;
+pub(crate) type LagPoints = Vec<(Timestamp, u64)>;
 
 /// The evidence for a lag, strongest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -30,34 +29,35 @@ pub(crate) enum LagSource {
     LastAnswer,
 }
 
-/// The newest values of one lag. A lag that was always zero takes no memory.
+/// The newest values of one replica's lag.
 #[derive(Debug, Clone, Default, PartialEq)]
-struct Series {
+struct LagSeries {
     len: usize,
+    /// The `len` values, or none if all of them are zero.
     values: VecDeque<u32>,
 }
 
-impl Series {
+impl LagSeries {
     const UNKNOWN: u32 = u32::MAX;
 
     fn push(&mut self, records: Option<u64>) {
         let clamp = |records: u64| u32::try_from(records).unwrap_or(u32::MAX).min(Self::UNKNOWN - 1);
         let value = records.map_or(Self::UNKNOWN, clamp);
-        let kept = self.len.min(MAX_POINTS - 1);
-        self.len = kept + 1;
+        let kept_len = self.len.min(MAX_POINTS - 1);
+        self.len = kept_len + 1;
         if self.values.len() == MAX_POINTS {
             self.values.pop_front();
         }
-        if value == 0 && self.values.iter().all(|&known| known == 0) {
+        if value == 0 && self.values.iter().all(|&earlier| earlier == 0) {
             self.values = VecDeque::new();
         } else {
             self.values.reserve_exact(MAX_POINTS - self.values.len());
-            self.values.resize(kept, 0);
+            self.values.resize(kept_len, 0);
             self.values.push_back(value);
         }
     }
 
-    fn points(&self, times: &VecDeque<Timestamp>) -> Points {
+    fn points(&self, times: &VecDeque<Timestamp>) -> LagPoints {
         let times = times.iter().skip(times.len().saturating_sub(self.len));
         let values = self.values.iter().copied().chain(std::iter::repeat(0));
         let known = times.zip(values).filter(|(_, records)| *records != Self::UNKNOWN);
@@ -65,22 +65,19 @@ impl Series {
     }
 }
 
-/// What the samples show of one replica.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Track {
+pub(crate) struct ReplicaTrack {
     key: ReplicaKey,
-    last_end: Option<Offset>,
-    series: Series,
+    last_log_end: Option<Offset>,
+    series: LagSeries,
     pub(crate) lag: Option<Lag>,
 }
 
-/// What the samples show of one broker.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct BrokerTrack {
     points: VecDeque<(Timestamp, u64)>,
     lag: Lag,
-    eta: Option<InSyncIn>,
-    /// The time since which the estimate has been "never".
+    eta: Option<InSyncEstimate>,
     never_since: Option<Timestamp>,
 }
 
@@ -90,17 +87,17 @@ pub(crate) struct LagHistory {
     /// The lag of the worst replica at each of `times`.
     peaks: VecDeque<u64>,
     /// One track for each row of the newest sample, in the same order.
-    tracks: Vec<Track>,
+    tracks: Vec<ReplicaTrack>,
     brokers: BTreeMap<i32, BrokerTrack>,
 }
 
 impl LagHistory {
     /// Adds a sample. Adding the same one again changes nothing, and one older than the last point resets the history.
-    pub(super) fn record(&mut self, facts: &ClusterFacts) {
+    pub(super) fn add_sample(&mut self, facts: &ClusterFacts) {
         if self.times.back().is_some_and(|last| facts.at < *last) {
             *self = Self::default();
         }
-        self.align(&facts.rows);
+        self.align_tracks(&facts.rows);
         let is_due = |last: &Timestamp| facts.at.0.saturating_sub(last.0) >= MIN_STEP_MS;
         let adds_point = self.times.back().is_none_or(is_due);
         if adds_point {
@@ -116,7 +113,7 @@ impl LagHistory {
                     track.series.push(track.lag.map(|lag| lag.records));
                 }
                 let (total, rows) = totals.entry(row.broker).or_default();
-                total.add(Lag::of(track.lag));
+                total.add(Lag::or_unknown(track.lag));
                 rows.push(row);
             }
         }
@@ -135,22 +132,27 @@ impl LagHistory {
     }
 
     /// Gives each row its track, in case partitions were added, deleted or reassigned.
-    fn align(&mut self, rows: &[ReplicaRow]) {
-        let is_same = |(row, track): (&ReplicaRow, &Track)| row.broker == track.key.1 && row.partition == track.key.0;
+    fn align_tracks(&mut self, rows: &[ReplicaRow]) {
+        let is_same =
+            |(row, track): (&ReplicaRow, &ReplicaTrack)| row.broker == track.key.1 && row.partition == track.key.0;
         if rows.len() == self.tracks.len() && rows.iter().zip(&self.tracks).all(is_same) {
             return;
         }
-        let old = self.tracks.drain(..);
-        let mut old: HashMap<_, _> = old.map(|track| (track.key.clone(), track)).collect();
+        let mut old: HashMap<_, _> = self.tracks.drain(..).map(|track| (track.key.clone(), track)).collect();
         let track = |row: &ReplicaRow| {
             let key = (row.partition.clone(), row.broker);
-            old.remove(&key).unwrap_or(Track { key, last_end: None, series: Series::default(), lag: None })
+            old.remove(&key).unwrap_or(ReplicaTrack {
+                key,
+                last_log_end: None,
+                series: LagSeries::default(),
+                lag: None,
+            })
         };
         self.tracks = rows.iter().map(track).collect();
     }
 
     /// Returns the track of the row at `index` in the newest sample.
-    pub(crate) fn track(&self, index: usize) -> Option<&Track> {
+    pub(crate) fn track(&self, index: usize) -> Option<&ReplicaTrack> {
         self.tracks.get(index)
     }
 
@@ -159,19 +161,18 @@ impl LagHistory {
         self.peaks.iter().copied().max().unwrap_or(0)
     }
 
-    pub(crate) fn replica_points(&self, index: usize) -> Points {
+    pub(crate) fn replica_points(&self, index: usize) -> LagPoints {
         self.track(index).map_or_default(|track| track.series.points(&self.times))
     }
 
-    pub(crate) fn broker_points(&self, id: i32) -> Points {
-        let points = self.brokers.get(&id).into_iter().flat_map(|broker| &broker.points);
-        points.copied().collect()
+    pub(crate) fn broker_points(&self, id: i32) -> LagPoints {
+        self.brokers.get(&id).map_or_default(|broker| broker.points.iter().copied().collect())
     }
 
     /// Returns the total lag of a broker and the time until all its replicas are in sync.
-    pub(crate) fn broker(&self, id: i32) -> (Lag, InSyncIn) {
+    pub(crate) fn broker_lag_and_eta(&self, id: i32) -> (Lag, InSyncEstimate) {
         let broker = self.brokers.get(&id);
-        let eta = broker.and_then(|broker| broker.eta).unwrap_or(InSyncIn::Now);
+        let eta = broker.and_then(|broker| broker.eta).unwrap_or(InSyncEstimate::Now);
         (broker.map_or_default(|broker| broker.lag), eta)
     }
 }
@@ -183,9 +184,9 @@ fn push_bounded<T>(values: &mut VecDeque<T>, value: T) {
     values.push_back(value);
 }
 
-impl Track {
+impl ReplicaTrack {
     fn update(&mut self, facts: &ClusterFacts, row: &ReplicaRow, leader: Option<&ReplicaRow>) {
-        self.last_end = row.log_end.or(self.last_end);
+        self.last_log_end = row.log_end.or(self.last_log_end);
         let measured = row.lag_records.map(|records| Lag {
             records,
             bytes: row.lag_bytes,
@@ -193,9 +194,9 @@ impl Track {
             ..Lag::default()
         });
         self.lag = measured.or_else(|| match facts.forecast(row) {
-            // The replica fetches again from the offset at which it truncates.
+            // This host's replica will truncate at startup, and fetch again from there.
             Some(truncation) => infer_lag(leader?, truncation.forecast.cut_to, LagSource::Disk),
-            None => infer_lag(leader?, self.last_end?, LagSource::LastAnswer),
+            None => infer_lag(leader?, self.last_log_end?, LagSource::LastAnswer),
         });
     }
 }
@@ -203,30 +204,26 @@ impl Track {
 /// Returns the lag of a replica that gave no answer and whose log ends at `end`.
 fn infer_lag(leader: &ReplicaRow, end: Offset, source: LagSource) -> Option<Lag> {
     let leader_end = leader.log_end?;
-    let after = |offset: Offset| u64::try_from(leader_end.0.checked_sub(offset.0)?).ok();
+    let records_after = |offset: Offset| u64::try_from(leader_end.0.checked_sub(offset.0)?).ok();
     // Records that the leader has already deleted are not fetched.
-    let records = after(leader.log_start.map_or(end, |start| start.max(end)))?;
-    let bytes = || {
+    let records = records_after(leader.log_start.map_or(end, |start| start.max(end)))?;
+    let estimated_bytes = || {
         let scaled = u128::from(leader.bytes?) * u128::from(records);
-        u64::try_from(scaled.checked_div(after(leader.log_start?)?.into())?).ok()
+        u64::try_from(scaled.checked_div(records_after(leader.log_start?)?.into())?).ok()
     };
-    Some(Lag {
-        records,
-        bytes: if records == 0 { Some(0) } else { bytes() },
-        has_exact_bytes: false,
-        source,
-        unknown: 0,
-    })
+    let bytes = if records == 0 { Some(0) } else { estimated_bytes() };
+    Some(Lag { records, bytes, has_exact_bytes: false, source, unknown_replicas: 0 })
 }
 
 impl BrokerTrack {
     fn update(&mut self, at: Timestamp, lag: Lag, rows: &[&ReplicaRow]) {
         self.lag = lag;
-        let eta = InSyncIn::of_all(rows.iter().copied());
-        self.never_since = (eta == InSyncIn::Never).then(|| self.never_since.unwrap_or(at));
+        let eta = InSyncEstimate::worst_of(rows.iter().copied());
+        self.never_since = (eta == InSyncEstimate::Never).then(|| self.never_since.unwrap_or(at));
         let is_recent = self.never_since.is_some_and(|since| at.0.saturating_sub(since.0) < ALARM_DELAY_MS);
-        let is_unconfirmed = is_recent && !rows.iter().any(|row| !row.is_in_sync() && row.is_stalled());
-        self.eta = Some(if is_unconfirmed { InSyncIn::Unknown } else { eta });
+        let has_stalled_replica = || rows.iter().any(|row| !row.is_in_sync() && row.is_stalled());
+        let is_unconfirmed = is_recent && !has_stalled_replica();
+        self.eta = Some(if is_unconfirmed { InSyncEstimate::Unknown } else { eta });
     }
 }
 
@@ -240,23 +237,23 @@ pub(crate) struct Lag {
     pub(crate) has_exact_bytes: bool,
     /// The weakest evidence in the sum.
     pub(crate) source: LagSource,
-    /// The number of replicas whose lag is unknown. The sum leaves them out.
-    pub(crate) unknown: u64,
+    /// The number of replicas that the sum leaves out.
+    pub(crate) unknown_replicas: u64,
 }
 
 impl Default for Lag {
     fn default() -> Self {
-        Self { records: 0, bytes: Some(0), has_exact_bytes: true, source: LagSource::Answer, unknown: 0 }
+        Self { records: 0, bytes: Some(0), has_exact_bytes: true, source: LagSource::Answer, unknown_replicas: 0 }
     }
 }
 
 impl Lag {
-    pub(crate) fn of(lag: Option<Self>) -> Self {
-        lag.unwrap_or(Self { unknown: 1, ..Self::default() })
+    pub(crate) fn or_unknown(lag: Option<Self>) -> Self {
+        lag.unwrap_or(Self { unknown_replicas: 1, ..Self::default() })
     }
 
     fn add(&mut self, lag: Self) {
-        self.unknown += lag.unknown;
+        self.unknown_replicas += lag.unknown_replicas;
         self.records = self.records.saturating_add(lag.records);
         self.bytes = self.bytes.zip(lag.bytes).map(|(a, b)| a.saturating_add(b));
         self.has_exact_bytes &= lag.has_exact_bytes;
@@ -265,7 +262,7 @@ impl Lag {
 
     /// Returns whether the sum says anything. A partial sum of zero does not.
     pub(crate) fn is_known(&self) -> bool {
-        self.unknown == 0 || self.records > 0
+        self.unknown_replicas == 0 || self.records > 0
     }
 }
 
@@ -275,7 +272,7 @@ mod tests {
 
     #[test]
     fn a_series_is_bounded_and_takes_no_memory_without_lag() {
-        let mut series = Series::default();
+        let mut series = LagSeries::default();
         for _ in 0..1000 {
             series.push(Some(0));
         }
@@ -292,7 +289,7 @@ mod tests {
 
     #[test]
     fn an_unknown_lag_is_a_gap_and_not_a_zero() {
-        let mut series = Series::default();
+        let mut series = LagSeries::default();
         for lag in [Some(0), None, Some(7)] {
             series.push(lag);
         }

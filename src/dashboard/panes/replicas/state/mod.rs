@@ -1,6 +1,4 @@
-//! The last sample of the running cluster.
-//!
-//! The submodules keep the history of the samples, and the table that the Replicas pane makes of them.
+//! The last *sample*, or poll, of the running cluster. The submodules keep the lag history and the pane's table.
 
 pub(crate) mod history;
 pub(crate) mod table;
@@ -13,10 +11,10 @@ use crate::terms::{Timestamp, TopicPartition};
 pub struct ClusterView {
     /// The last successful sample.
     pub facts: Option<ClusterFacts>,
-    /// The time and the cause of the failure, while no broker answers.
-    pub lost: Option<(Timestamp, String)>,
+    /// Since when and why no broker answers; `None` while one does.
+    pub unreachable_since: Option<(Timestamp, String)>,
     /// The topics that are missing from `facts` because ACLs hide them.
-    pub hidden: HiddenTopics,
+    pub hidden_topics: HiddenTopics,
 }
 
 /// The partition and the broker id of a replica.
@@ -28,7 +26,7 @@ mod tests {
 
     use super::*;
     use crate::dashboard::panes::replicas::state::table::{ReplicaListScope, ReplicaTable};
-    use crate::observe::cluster::{InSyncIn, ReplicaRow};
+    use crate::observe::cluster::{InSyncEstimate, ReplicaRow};
     use crate::terms::TopicPartition;
 
     fn row(topic: &str, partition: i32, broker: i32, isr: &[i32]) -> ReplicaRow {
@@ -58,7 +56,7 @@ mod tests {
             records_per_s: None,
             bytes_per_s: None,
             leader_records_per_s: None,
-            in_sync_in: InSyncIn::Unknown,
+            in_sync_in: InSyncEstimate::Unknown,
             causes: Vec::new(),
         }
     }
@@ -90,7 +88,7 @@ mod tests {
             let row = &facts.rows[*index];
             format!("{}:{}", row.partition, row.broker)
         };
-        table.order.iter().map(name).collect()
+        table.row_order.iter().map(name).collect()
     }
 
     #[test]
@@ -103,10 +101,10 @@ mod tests {
         table.move_by(&cluster, 2);
         let facts = cluster.facts.as_mut().unwrap();
         facts.rows[2].isr = vec![1];
-        table.touch();
+        table.invalidate();
         table.refresh(&cluster);
         assert_eq!(shown(&table, &cluster), ["b-0:2", "a-0:1", "a-0:2"]);
-        assert_eq!(table.cursor(cluster.facts.as_ref().unwrap()), Some((0, 2)));
+        assert_eq!(table.cursor_row_and_index(cluster.facts.as_ref().unwrap()), Some((0, 2)));
     }
 
     #[test]
@@ -123,7 +121,7 @@ mod tests {
             (ReplicaListScope::Cluster, &["a-0:2", "a-0:3", "b-0:3"]),
         ] {
             table.scope = scope;
-            table.touch();
+            table.invalidate();
             table.refresh(&cluster);
             assert_eq!(shown(&table, &cluster), want, "{scope:?}");
         }
@@ -132,8 +130,8 @@ mod tests {
     #[test]
     fn sums_count_partitions_once() {
         let cluster = view(vec![row("a", 0, 1, &[2]), row("a", 0, 2, &[2]), row("a", 0, 3, &[2])]);
-        let sums = cluster.facts.unwrap().sums();
+        let sums = cluster.facts.unwrap().totals();
         assert_eq!((sums.partitions, sums.out_of_sync), (1, 2));
-        assert_eq!((sums.under_min_isr, sums.only_here, sums.in_sync_in), (1, 1, None));
+        assert_eq!((sums.under_min_isr, sums.only_in_sync_here, sums.seconds_until_in_sync), (1, 1, None));
     }
 }

@@ -1,24 +1,24 @@
-//! The table of the Replicas pane: its page, its columns, the order of its rows and its cursors.
+//! The state of the Replicas pane: its page, the order of its rows, its cursors, and the figures of each broker.
 //!
-//! A *sample* is one poll of the cluster, and the figures are computed once for each. The cursor is *pinned* once the
-//! user has chosen a row, and then follows it. A *fold* hides the healthy empty and internal partitions.
+//! A *sample* is one poll of the cluster, and the figures are computed once for each. Its `forecast` for a row is what
+//! this host's replica truncates at startup to follow its leader.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::history::{Lag, LagHistory, Track};
+use super::history::{Lag, LagHistory, ReplicaTrack};
 use super::{ClusterView, ReplicaKey};
 use crate::dashboard::kit::{
-    Filter, MIN_FOLDED, RowFold, Sort, SortKey, column_named, cursor, is_internal, is_minor, natural,
+    Filter, MIN_FOLDED_ROWS, RowFold, Sort, SortKey, column_named, cursor, is_internal_topic, is_minor_partition,
+    natural_cmp,
 };
-use crate::observe::cluster::{BacklogMeter, InSyncIn, LagCause, ReplicaRow};
+use crate::observe::cluster::{BacklogMeter, InSyncEstimate, LagCause, ReplicaRow};
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
 use crate::terms::Order;
 
 /// The number of problem replicas that are kept for the overview.
 const MAX_WORST: usize = 40;
-
 /// With more brokers than this, those with a problem are listed first.
 const FEW_BROKERS: usize = 4;
 
@@ -34,7 +34,6 @@ pub enum ReplicaListScope {
 }
 
 impl ReplicaListScope {
-    /// Returns the next scope, and wraps around.
     #[must_use]
     pub fn next(self) -> Self {
         match self {
@@ -70,17 +69,14 @@ pub enum ReplicaColumn {
     Partition,
     Leader,
     Isr,
-    /// The broker that holds the replica.
-    Replica,
+    Broker,
     LagRecords,
     LagBytes,
-    /// The bytes that the replica writes per second.
-    Rate,
+    WriteRate,
     /// The time until the replica is in sync.
     InSyncIn,
-    /// The most important fact about the replica.
     #[default]
-    Note,
+    Status,
 }
 
 impl SortKey for ReplicaColumn {
@@ -89,17 +85,17 @@ impl SortKey for ReplicaColumn {
             Self::Partition => "PARTITION",
             Self::Leader => "LEADER",
             Self::Isr => "ISR",
-            Self::Replica => "BROKER",
+            Self::Broker => "BROKER",
             Self::LagRecords => "RECORDS",
             Self::LagBytes => "LAG",
-            Self::Rate => "RATE",
+            Self::WriteRate => "RATE",
             Self::InSyncIn => "ETA",
-            Self::Note => "STATUS",
+            Self::Status => "STATUS",
         }
     }
 
     fn descends(self) -> bool {
-        matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
+        matches!(self, Self::LagRecords | Self::LagBytes | Self::WriteRate | Self::InSyncIn | Self::Status)
     }
 }
 
@@ -108,12 +104,12 @@ impl ReplicaColumn {
         Self::Partition,
         Self::Leader,
         Self::Isr,
-        Self::Replica,
+        Self::Broker,
         Self::LagRecords,
         Self::LagBytes,
-        Self::Rate,
+        Self::WriteRate,
         Self::InSyncIn,
-        Self::Note,
+        Self::Status,
     ];
 
     /// Returns the column whose name starts with `name`, ignoring case.
@@ -127,20 +123,12 @@ impl ReplicaColumn {
             Self::Partition => a.name_rank.cmp(&b.name_rank),
             Self::Leader => a.row.leader.cmp(&b.row.leader),
             Self::Isr => a.row.isr.len().cmp(&b.row.isr.len()),
-            Self::Replica => a.row.broker.cmp(&b.row.broker),
+            Self::Broker => a.row.broker.cmp(&b.row.broker),
             Self::LagRecords => b.records().cmp(&a.records()),
             Self::LagBytes => (b.bytes(), b.records()).cmp(&(a.bytes(), a.records())),
-            Self::Rate => {
-                let rate =
-                    |replica: SortableReplica<'_>| replica.row.log_end.and(replica.row.bytes_per_s).unwrap_or(-1.0);
-                rate(b).total_cmp(&rate(a))
-            }
-            Self::InSyncIn => b.row.in_sync_in.rank().cmp(&a.row.in_sync_in.rank()),
-            Self::Note => {
-                let urgency =
-                    |replica: SortableReplica<'_>| (severity(replica.row), replica.truncated, replica.records());
-                urgency(b).cmp(&urgency(a))
-            }
+            Self::WriteRate => b.rate().total_cmp(&a.rate()),
+            Self::InSyncIn => b.row.in_sync_in.sort_key().cmp(&a.row.in_sync_in.sort_key()),
+            Self::Status => b.urgency().cmp(&a.urgency()),
         }
     }
 }
@@ -150,43 +138,40 @@ pub struct ReplicaTable {
     pub scope: ReplicaListScope,
     /// Replicas outside the ISR come first in any order.
     pub sort: Sort<ReplicaColumn>,
-    /// The filter on partition names.
     pub filter: Filter,
     /// Computes the catch-up estimates again for the samples of a recording, which an older krescue may have made.
-    pub(crate) replayed: BacklogMeter,
+    pub(crate) replay_estimator: BacklogMeter,
     page: ReplicaPage,
-    /// The broker that the user selected.
     pinned_broker: Option<i32>,
-    /// The replica that the user selected. Without one, the cursor stays on the first row.
+    /// The replica that the user selected, which the cursor follows. Without one, it stays on the first row.
     pinned: Option<ReplicaKey>,
-    /// The cursor's place in `order`.
-    place: usize,
-    /// The indexes of the shown rows.
-    pub(crate) order: Vec<usize>,
+    cursor_row: usize,
+    /// The rows of the list from top to bottom, as indexes into the sample.
+    pub(crate) row_order: Vec<usize>,
     /// On the page of brokers: the order of each broker's rows, so that moving the cursor sorts nothing.
     orders_by_broker: BTreeMap<i32, Vec<usize>>,
     /// The indexes of the replicas most in need of attention, whatever the page and the filter.
-    pub(crate) worst: Vec<usize>,
+    pub(crate) worst_rows: Vec<usize>,
     fold: RowFold,
     /// For each broker, the replicas of empty and internal partitions that the list leaves out.
     folded: BTreeMap<i32, u64>,
     pub(crate) history: LagHistory,
     pub(crate) summary: ClusterSummary,
-    /// The leaders and ISRs in the metadata log on disk, as a sample without offsets. It is shown until a broker answers.
-    stored: Option<Arc<ClusterFacts>>,
-    is_fresh: bool,
+    /// The leaders and ISRs in the metadata log, as a sample without offsets. It is shown until a broker answers.
+    disk_facts: Option<Arc<ClusterFacts>>,
+    is_up_to_date: bool,
 }
 
 impl ReplicaTable {
     /// Marks the order as stale. The next [`ReplicaTable::refresh`] rebuilds it.
-    pub(crate) fn touch(&mut self) {
-        self.is_fresh = false;
+    pub(crate) fn invalidate(&mut self) {
+        self.is_up_to_date = false;
     }
 
-    /// Returns the cursor's place in the order and the index of its row.
-    pub fn cursor(&self, facts: &ClusterFacts) -> Option<(usize, usize)> {
-        let index = *self.order.get(self.place)?;
-        (index < facts.rows.len()).then_some((self.place, index))
+    /// Returns the row of the cursor in the list, and the index of its replica in the sample.
+    pub fn cursor_row_and_index(&self, facts: &ClusterFacts) -> Option<(usize, usize)> {
+        let index = *self.row_order.get(self.cursor_row)?;
+        (index < facts.rows.len()).then_some((self.cursor_row, index))
     }
 
     /// Returns the page. A filter or a scope shows the list instead of the brokers.
@@ -200,12 +185,12 @@ impl ReplicaTable {
 
     /// Returns the newest sample, or else the state on disk.
     pub(crate) fn facts<'a>(&'a self, cluster: &'a ClusterView) -> Option<&'a ClusterFacts> {
-        cluster.facts.as_ref().or(self.stored.as_deref())
+        cluster.facts.as_ref().or(self.disk_facts.as_deref())
     }
 
-    pub(crate) fn set_stored(&mut self, stored: Arc<ClusterFacts>) {
-        self.stored = Some(stored);
-        self.touch();
+    pub(crate) fn set_disk_facts(&mut self, disk_facts: Arc<ClusterFacts>) {
+        self.disk_facts = Some(disk_facts);
+        self.invalidate();
     }
 
     /// Returns the selected broker and its place. Until the user selects one, it is the one most in need of attention.
@@ -220,21 +205,21 @@ impl ReplicaTable {
 
     /// Rebuilds the figures and the order if they are stale.
     pub fn refresh(&mut self, cluster: &ClusterView) {
-        if std::mem::replace(&mut self.is_fresh, true) {
+        if std::mem::replace(&mut self.is_up_to_date, true) {
             return;
         }
         if cluster.facts.is_some() {
-            self.stored = None;
+            self.disk_facts = None;
         }
-        let stored = self.stored.clone();
-        let Some(facts) = cluster.facts.as_ref().or(stored.as_deref()) else {
-            self.order.clear();
+        let disk_facts = self.disk_facts.clone();
+        let Some(facts) = cluster.facts.as_ref().or(disk_facts.as_deref()) else {
+            self.row_order.clear();
             self.orders_by_broker.clear();
-            self.worst.clear();
+            self.worst_rows.clear();
             self.summary = ClusterSummary::default();
             return;
         };
-        self.history.record(facts);
+        self.history.add_sample(facts);
         self.summary = ClusterSummary::new(facts, &self.history);
         self.sort_rows(facts);
         self.place_cursor(facts);
@@ -258,26 +243,26 @@ impl ReplicaTable {
             rows.sort_unstable_by(|(_, a), (_, b)| {
                 let by_column = sort.direction.apply(sort.column.compare(*a, *b));
                 let by_name = (a.name_rank, a.row.broker).cmp(&(b.name_rank, b.row.broker));
-                let by_state = is_behind(b.row).cmp(&is_behind(a.row));
+                let by_state = has_problem(b.row).cmp(&has_problem(a.row));
                 by_state.then(by_column).then(by_name)
             });
             rows.into_iter().map(|(index, _)| index).collect::<Vec<_>>()
         };
         let page = self.page();
-        let shown = all.clone().filter(|(_, replica)| match page {
+        let on_page = all.clone().filter(|(_, replica)| match page {
             ReplicaPage::Brokers => true,
             ReplicaPage::Broker(id) => replica.row.broker == id && self.matches_filter(replica.row),
             ReplicaPage::List => self.scope.contains(replica.row, facts.node_id) && self.matches_filter(replica.row),
         });
-        let order = sorted(shown.collect(), self.sort);
-        let problems = all.filter(|(_, replica)| is_behind(replica.row));
-        self.worst = sorted(problems.collect(), Sort::default());
-        self.worst.truncate(MAX_WORST);
-        self.order = order;
+        let order = sorted(on_page.collect(), self.sort);
+        let problems = all.filter(|(_, replica)| has_problem(replica.row));
+        self.worst_rows = sorted(problems.collect(), Sort::default());
+        self.worst_rows.truncate(MAX_WORST);
+        self.row_order = order;
         self.fold_minor(facts);
         self.orders_by_broker.clear();
         if page == ReplicaPage::Brokers {
-            for &index in &self.order {
+            for &index in &self.row_order {
                 if let Some(row) = facts.rows.get(index) {
                     self.orders_by_broker.entry(row.broker).or_default().push(index);
                 }
@@ -286,7 +271,7 @@ impl ReplicaTable {
         }
     }
 
-    /// Removes the empty and internal partitions that have no problem from the default order, unless they are all there is.
+    /// Hides the healthy empty and internal partitions from the default, unfiltered list, unless they are all there is.
     fn fold_minor(&mut self, facts: &ClusterFacts) {
         self.folded.clear();
         if self.fold == RowFold::Open || self.sort != Sort::default() || self.filter.is_active() {
@@ -294,22 +279,22 @@ impl ReplicaTable {
         }
         let is_folded = |index: &usize| {
             facts.rows.get(*index).is_some_and(|row| {
-                let is_well = !is_behind(row) && row.leader.is_some() && facts.forecast(row).is_none();
-                is_well && !self.is_pinned(row) && is_minor(&row.partition.topic, row.bytes)
+                let is_healthy = !has_problem(row) && facts.forecast(row).is_none();
+                is_healthy && !self.is_pinned(row) && is_minor_partition(&row.partition.topic, row.bytes)
             })
         };
-        let (minor, others): (Vec<usize>, Vec<usize>) = self.order.iter().copied().partition(is_folded);
-        if minor.len() < MIN_FOLDED || others.is_empty() {
+        let (minor, others): (Vec<usize>, Vec<usize>) = self.row_order.iter().copied().partition(is_folded);
+        if minor.len() < MIN_FOLDED_ROWS || others.is_empty() {
             return;
         }
         for row in minor.iter().filter_map(|index| facts.rows.get(*index)) {
             *self.folded.entry(row.broker).or_default() += 1;
         }
-        self.order = others;
+        self.row_order = others;
     }
 
     /// Returns how many replicas the list on screen leaves out.
-    pub(crate) fn folded(&self) -> u64 {
+    pub(crate) fn folded_count(&self) -> u64 {
         match (self.page(), self.selected_broker()) {
             (ReplicaPage::Brokers, Some((_, broker))) => self.folded.get(&broker.id).copied().unwrap_or(0),
             _ => self.folded.values().sum(),
@@ -319,13 +304,13 @@ impl ReplicaTable {
     /// Lists the empty and internal partitions, or folds them again.
     pub(crate) fn toggle_fold(&mut self) {
         self.fold.toggle();
-        self.touch();
+        self.invalidate();
     }
 
     fn show_selected_broker(&mut self) {
         let broker = self.selected_broker().map(|(_, broker)| broker.id);
         let order = broker.and_then(|id| self.orders_by_broker.get(&id));
-        self.order = order.cloned().unwrap_or_default();
+        self.row_order = order.cloned().unwrap_or_default();
     }
 
     fn matches_filter(&self, row: &ReplicaRow) -> bool {
@@ -337,15 +322,15 @@ impl ReplicaTable {
         let by_broker = self.filter.text().contains("broker ");
         let broker = by_broker.then(|| format!("broker {}", row.broker));
         let texts = std::iter::once(name.as_str()).chain(broker.as_deref());
-        self.filter.lets_pass(texts)
+        self.filter.accepts(texts)
     }
 
     /// Keeps the cursor on the replica that the user selected, and otherwise at the top, where the lagging rows are.
     fn place_cursor(&mut self, facts: &ClusterFacts) {
-        let mut rows = self.order.iter().filter_map(|&index| facts.rows.get(index));
+        let mut rows = self.row_order.iter().filter_map(|&index| facts.rows.get(index));
         let place = if self.pinned.is_some() { rows.position(|row| self.is_pinned(row)) } else { None };
         match place {
-            Some(place) if self.page() != ReplicaPage::Brokers => self.place = place,
+            Some(place) if self.page() != ReplicaPage::Brokers => self.cursor_row = place,
             _ => self.unpin(),
         }
     }
@@ -355,60 +340,60 @@ impl ReplicaTable {
     }
 
     /// Keeps the cursor on its replica when later samples change the order.
-    pub(crate) fn pin(&mut self, cluster: &ClusterView) {
-        self.pinned = self.selected(cluster).map(|row| (row.partition.clone(), row.broker));
+    pub(crate) fn pin_selection(&mut self, cluster: &ClusterView) {
+        self.pinned = self.selected_replica(cluster).map(|row| (row.partition.clone(), row.broker));
     }
 
-    /// Selects a row of the overview or of a broker's preview: the replica of the partition `name`, or else a broker.
-    pub(crate) fn select_listed(&mut self, cluster: &ClusterView, is_overview: bool, index: usize, name: &str) {
-        let listed = if is_overview { &self.worst } else { &self.order };
+    /// Selects what was clicked on the overview or in a preview: a replica of the partition `name`, or else a broker.
+    pub(crate) fn select_clicked(&mut self, cluster: &ClusterView, is_overview: bool, index: usize, name: &str) {
+        let listed = if is_overview { &self.worst_rows } else { &self.row_order };
         // A newer sample may have moved the row.
         let indexes = listed.get(index).into_iter().chain(listed);
         let mut rows = indexes.filter_map(|index| self.facts(cluster)?.rows.get(*index));
         let row = rows.find(|row| row.partition.to_string() == name);
         self.pinned = row.map(|row| (row.partition.clone(), row.broker));
-        let id = || name.split_whitespace().find_map(|word| word.parse::<i32>().ok());
-        (self.page, self.pinned_broker) = match self.pinned {
-            Some((_, broker)) => (ReplicaPage::Broker(broker), Some(broker)),
-            None => (ReplicaPage::Brokers, id().or(self.pinned_broker)),
-        };
+        let replica_broker = self.pinned.as_ref().map(|(_, broker)| *broker);
+        let broker_in_name = || name.split_whitespace().find_map(|word| word.parse::<i32>().ok());
+        self.page = replica_broker.map_or(ReplicaPage::Brokers, ReplicaPage::Broker);
+        self.pinned_broker = replica_broker.or_else(broker_in_name).or(self.pinned_broker);
         self.scope = ReplicaListScope::Cluster;
-        self.touch();
+        self.invalidate();
     }
 
     /// Returns the cursor to the first row, whichever replica is there.
     pub(crate) fn unpin(&mut self) {
-        (self.pinned, self.place) = (None, 0);
+        self.pinned = None;
+        self.cursor_row = 0;
     }
 
     /// Returns the replica under the cursor. On the page of brokers it is the first replica of the selected broker.
-    pub(crate) fn selected<'a>(&'a self, cluster: &'a ClusterView) -> Option<&'a ReplicaRow> {
-        self.facts(cluster)?.rows.get(*self.order.get(self.place)?)
+    pub(crate) fn selected_replica<'a>(&'a self, cluster: &'a ClusterView) -> Option<&'a ReplicaRow> {
+        self.facts(cluster)?.rows.get(*self.row_order.get(self.cursor_row)?)
     }
 
-    /// Moves the cursor by `rows`, and stops at both ends.
     pub(crate) fn move_by(&mut self, cluster: &ClusterView, rows: isize) {
         if self.page() == ReplicaPage::Brokers {
             let place = self.selected_broker().map(|(place, _)| place);
             self.pinned_broker = cursor::moved_row(&self.summary.brokers, place, rows).map(|broker| broker.id);
             self.show_selected_broker();
         } else {
-            self.place = cursor::moved(self.place, rows, self.order.len());
-            self.pin(cluster);
+            self.cursor_row = cursor::moved(self.cursor_row, rows, self.row_order.len());
+            self.pin_selection(cluster);
         }
     }
 
     pub(crate) fn enter(&mut self) {
         if let (ReplicaPage::Brokers, Some((_, broker))) = (self.page(), self.selected_broker()) {
             let id = broker.id;
-            (self.page, self.pinned_broker) = (ReplicaPage::Broker(id), Some(id));
-            self.touch();
+            self.page = ReplicaPage::Broker(id);
+            self.pinned_broker = Some(id);
+            self.invalidate();
         }
     }
 
     pub(crate) fn open_list(&mut self) {
         self.page = ReplicaPage::List;
-        self.touch();
+        self.invalidate();
     }
 
     /// Clears the filter, or else returns to the brokers. Returns `false` if there is nothing to go back from.
@@ -417,20 +402,20 @@ impl ReplicaTable {
             return false;
         }
         if !self.filter.clear() {
-            (self.page, self.scope) = (ReplicaPage::Brokers, ReplicaListScope::Cluster);
+            self.page = ReplicaPage::Brokers;
+            self.scope = ReplicaListScope::Cluster;
         }
-        self.touch();
+        self.invalidate();
         true
     }
 }
 
-/// Returns for each row the place of its topic in natural order, so that sorting compares no strings. Kafka's own topics
-/// come last.
+/// Returns the sort position of each row's topic, so that sorting rows compares no strings. Internal topics come last.
 fn topic_ranks(rows: &[ReplicaRow]) -> Vec<usize> {
     let topics = rows.chunk_by(|a, b| a.partition.topic == b.partition.topic);
     let name = |rows: &'_ [ReplicaRow]| rows.first().map(|row| row.partition.topic.clone());
     let mut names: Vec<String> = topics.clone().filter_map(name).collect();
-    let order = |a: &str, b: &str| is_internal(a).cmp(&is_internal(b)).then_with(|| natural(a, b));
+    let order = |a: &str, b: &str| is_internal_topic(a).cmp(&is_internal_topic(b)).then_with(|| natural_cmp(a, b));
     names.order_by(|a, b| order(a, b));
     let ranks = topics.flat_map(|rows| {
         let topic = rows.first().map_or("", |row| &row.partition.topic);
@@ -444,7 +429,7 @@ fn topic_ranks(rows: &[ReplicaRow]) -> Vec<usize> {
 #[derive(Clone, Copy)]
 struct SortableReplica<'a> {
     row: &'a ReplicaRow,
-    track: &'a Track,
+    track: &'a ReplicaTrack,
     /// The records that the replica will truncate at startup.
     truncated: u64,
     /// The place of the topic in natural order, and the partition number.
@@ -459,24 +444,34 @@ impl SortableReplica<'_> {
     fn bytes(self) -> u64 {
         self.track.lag.and_then(|lag| lag.bytes).unwrap_or(u64::MAX)
     }
+
+    fn rate(self) -> f64 {
+        self.row.log_end.and(self.row.bytes_per_s).unwrap_or(-1.0)
+    }
+
+    fn urgency(self) -> (u8, u64, u64) {
+        (severity(self.row), self.truncated, self.records())
+    }
 }
 
 /// Returns whether a replica is outside the ISR, or its partition has no leader.
-fn is_behind(row: &ReplicaRow) -> bool {
+fn has_problem(row: &ReplicaRow) -> bool {
     !row.is_in_sync() || row.leader.is_none()
 }
 
 /// Returns how urgently a replica needs attention. Zero means not at all.
 fn severity(row: &ReplicaRow) -> u8 {
     let is_below_min = row.is_under_min_isr() == Some(true);
-    match row {
-        _ if row.leader.is_none() => 5,
-        _ if !row.is_in_sync() && row.isr.len() <= 1 => 4,
-        _ if !row.is_in_sync() && is_below_min => 3,
-        _ if !row.is_in_sync() => 2,
-        _ if is_below_min || !row.causes.is_empty() => 1,
-        _ => 0,
+    if row.leader.is_none() {
+        return 5;
     }
+    if row.is_in_sync() {
+        return u8::from(is_below_min || !row.causes.is_empty());
+    }
+    if row.isr.len() <= 1 {
+        return 4;
+    }
+    if is_below_min { 3 } else { 2 }
 }
 
 /// The state of a broker as the cluster reports it, best first.
@@ -485,7 +480,7 @@ pub(crate) enum BrokerSyncState {
     /// All its replicas are in sync.
     Up,
     /// Its replicas outside the ISR have no leader to fetch from.
-    Waiting,
+    NeedsLeader,
     /// Some of its replicas are outside the ISR.
     CatchingUp,
     /// Some of its replicas are outside the ISR, and the lag does not shrink.
@@ -493,7 +488,7 @@ pub(crate) enum BrokerSyncState {
     /// One of its log dirs is offline.
     DirOffline,
     /// The cluster lists it, but it did not answer.
-    Silent,
+    NoAnswer,
     /// The cluster does not list it: it is stopped or fenced.
     Down,
 }
@@ -501,16 +496,14 @@ pub(crate) enum BrokerSyncState {
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct BrokerSummary {
     pub(crate) id: i32,
-    /// Whether this is the broker of this host.
     pub(crate) is_local: bool,
     pub(crate) state: BrokerSyncState,
-    /// The error of a broker that did not answer.
     pub(crate) failure: Option<String>,
     pub(crate) replicas: u64,
     pub(crate) in_sync: u64,
     pub(crate) lag: Lag,
     /// The time until all its replicas are in sync.
-    pub(crate) eta: InSyncIn,
+    pub(crate) eta: InSyncEstimate,
     /// The lowest replication throttle on its lagging replicas, in bytes per second.
     pub(crate) throttle: Option<u64>,
 }
@@ -527,7 +520,7 @@ pub(crate) struct FollowerTruncation {
 pub(crate) struct ClusterSummary {
     /// The brokers in the order in which they are shown.
     pub(crate) brokers: Vec<BrokerSummary>,
-    pub(crate) sums: ClusterTotals,
+    pub(crate) totals: ClusterTotals,
     /// The number of partitions with a replica outside the ISR.
     pub(crate) under_replicated: u64,
     /// How many of these have an unknown `min.insync.replicas`.
@@ -541,7 +534,7 @@ pub(crate) struct ClusterSummary {
 
 impl ClusterSummary {
     fn new(facts: &ClusterFacts, history: &LagHistory) -> Self {
-        let brokers = brokers(facts, history);
+        let brokers = summarize_brokers(facts, history);
         let points = brokers.iter().flat_map(|broker| history.broker_points(broker.id));
         let states: BTreeMap<_, _> = brokers.iter().map(|broker| (broker.id, broker.state)).collect();
         let problems = facts.rows.iter().filter(|row| severity(row) > 0);
@@ -549,7 +542,7 @@ impl ClusterSummary {
         let mut summary = Self {
             peak_lag: points.map(|(_, lag)| lag).max().unwrap_or(0),
             most_urgent: most_urgent.map(|row| row.broker),
-            sums: facts.sums(),
+            totals: facts.totals(),
             brokers,
             ..Self::default()
         };
@@ -568,17 +561,29 @@ impl ClusterSummary {
     }
 
     /// Returns the brokers that have a problem, worst first.
-    pub(crate) fn troubled(&self) -> Vec<&BrokerSummary> {
-        let all = self.brokers.iter();
-        let mut troubled: Vec<_> = all.filter(|broker| broker.state != BrokerSyncState::Up).collect();
+    pub(crate) fn troubled_brokers(&self) -> Vec<&BrokerSummary> {
+        let mut troubled: Vec<_> = self.brokers.iter().filter(|broker| broker.state != BrokerSyncState::Up).collect();
         troubled.order_by_key(|broker| std::cmp::Reverse((broker.state, broker.is_local, broker.lag.records)));
         troubled
     }
 }
 
-fn brokers(facts: &ClusterFacts, history: &LagHistory) -> Vec<BrokerSummary> {
-    let new = |id: i32, state: BrokerSyncState, failure: Option<String>| {
-        let (lag, eta) = history.broker(id);
+fn replica_sync_state(row: &ReplicaRow, broker_eta: InSyncEstimate) -> BrokerSyncState {
+    if row.offline {
+        return BrokerSyncState::DirOffline;
+    }
+    if row.is_in_sync() {
+        return BrokerSyncState::Up;
+    }
+    if row.leader.is_none() {
+        return BrokerSyncState::NeedsLeader;
+    }
+    if broker_eta == InSyncEstimate::Never { BrokerSyncState::Lagging } else { BrokerSyncState::CatchingUp }
+}
+
+fn summarize_brokers(facts: &ClusterFacts, history: &LagHistory) -> Vec<BrokerSummary> {
+    let new_summary = |id: i32, state: BrokerSyncState, failure: Option<String>| {
+        let (lag, eta) = history.broker_lag_and_eta(id);
         BrokerSummary {
             id,
             is_local: Some(id) == facts.node_id,
@@ -593,21 +598,16 @@ fn brokers(facts: &ClusterFacts, history: &LagHistory) -> Vec<BrokerSummary> {
     };
     let mut by_id = BTreeMap::new();
     for (id, failure) in &facts.brokers {
-        let state = if failure.is_some() { BrokerSyncState::Silent } else { BrokerSyncState::Up };
-        by_id.insert(*id, new(*id, state, failure.clone()));
+        let state = if failure.is_some() { BrokerSyncState::NoAnswer } else { BrokerSyncState::Up };
+        by_id.insert(*id, new_summary(*id, state, failure.clone()));
     }
     for row in &facts.rows {
-        let unlisted = || new(row.broker, BrokerSyncState::Down, None);
+        let unlisted = || new_summary(row.broker, BrokerSyncState::Down, None);
         let broker = by_id.entry(row.broker).or_insert_with(unlisted);
         broker.replicas += 1;
         broker.in_sync += u64::from(row.is_in_sync());
-        broker.state = broker.state.max(match broker.eta {
-            _ if row.offline => BrokerSyncState::DirOffline,
-            _ if row.is_in_sync() => BrokerSyncState::Up,
-            _ if row.leader.is_none() => BrokerSyncState::Waiting,
-            InSyncIn::Never => BrokerSyncState::Lagging,
-            _ => BrokerSyncState::CatchingUp,
-        });
+        // A broker is in the state of its worst replica.
+        broker.state = broker.state.max(replica_sync_state(row, broker.eta));
         for cause in &row.causes {
             if let LagCause::Throttled { rate } = *cause {
                 broker.throttle = Some(broker.throttle.map_or(rate, |other| other.min(rate)));
@@ -634,7 +634,7 @@ mod tests {
         }
         assert_eq!(ReplicaColumn::parse("re"), Some(ReplicaColumn::LagRecords));
         assert_eq!(ReplicaColumn::parse("eta"), Some(ReplicaColumn::InSyncIn));
-        assert_eq!(ReplicaColumn::parse("stat"), Some(ReplicaColumn::Note));
+        assert_eq!(ReplicaColumn::parse("stat"), Some(ReplicaColumn::Status));
         assert_eq!(ReplicaColumn::parse(""), None);
     }
 }

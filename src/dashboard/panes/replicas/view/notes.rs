@@ -8,16 +8,16 @@ use ratatui::text::Span;
 
 use crate::dashboard::action::Action;
 use crate::dashboard::kit::Filter;
-use crate::dashboard::kit::view::{Cell, Prose, Theme, with_keys};
+use crate::dashboard::kit::view::{Cell, Prose, Theme, highlight_keys};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::screen::keymap::{Binding, act, binding};
 
-pub(crate) const DETAILS: Binding =
-    binding(&[KeyCode::Char('d')], "d", "Show all details of the selection", act(Action::Choose('d')));
+pub(crate) const DETAILS_KEY: Binding =
+    binding(&[KeyCode::Char('d')], "d", "Show all details of the selection", act(Action::Letter('d')));
 
-pub(crate) fn style(tone: TextTone, theme: &Theme) -> Style {
+pub(crate) fn tone_style(tone: TextTone, theme: &Theme) -> Style {
     match tone {
-        TextTone::Plain | TextTone::Next => theme.text,
+        TextTone::Plain | TextTone::NextStep => theme.text,
         TextTone::Good => theme.good,
         TextTone::Busy => theme.busy,
         TextTone::Warn => theme.warn,
@@ -26,7 +26,7 @@ pub(crate) fn style(tone: TextTone, theme: &Theme) -> Style {
 }
 
 pub(crate) fn span(note: TonedText, theme: &Theme) -> Span<'static> {
-    Span::styled(note.text, style(note.tone, theme))
+    Span::styled(note.text, tone_style(note.tone, theme))
 }
 
 pub(crate) fn cell<'a>(note: TonedText, theme: &Theme) -> Cell<'a> {
@@ -37,30 +37,28 @@ pub(crate) fn prose(notes: &[TonedText], theme: &Theme) -> Prose {
     let mut text = Prose::default();
     for note in notes {
         match note.tone {
-            TextTone::Next => text.hanging(vec![Span::styled("→ ", theme.key)], with_keys(&note.text, theme)),
-            tone => text.text(&note.text, style(tone, theme)),
+            TextTone::NextStep => text.hanging(vec![Span::styled("→ ", theme.key)], highlight_keys(&note.text, theme)),
+            tone => text.text(&note.text, tone_style(tone, theme)),
         };
     }
     text
 }
 
-/// Draws the notes and returns the area below them. Notes that do not fit whole give way to a pointer to the details dialog.
+/// Draws the notes that fit whole, with a pointer to the details dialog for the rest. Returns the area below them.
 pub(crate) fn render(notes: &[TonedText], theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
-    let shortened = |len: usize| {
+    let first_notes = |len: usize| {
         let mut text = prose(notes.get(..len).unwrap_or_default(), theme);
         if len < notes.len() {
-            text.line(with_keys("Press d to read the rest.", theme));
+            text.line(highlight_keys("Press d to read the rest.", theme));
         }
         text
     };
     // Each note takes at least one line.
-    let lens = (0..=notes.len().min(area.height.into())).rev();
-    let mut texts = lens.map(shortened);
-    let text = texts.find(|text| text.height(area.width) <= area.height);
+    let max_notes = notes.len().min(area.height.into());
+    let text = (0..=max_notes).rev().map(first_notes).find(|text| text.height(area.width) <= area.height);
     text.unwrap_or_default().render(area, buf)
 }
 
-/// Returns a frame's title with the filter that is in effect.
-pub(crate) fn with_filter(title: String, filter: &Filter) -> String {
+pub(crate) fn title_with_filter(title: String, filter: &Filter) -> String {
     if filter.is_active() { format!("{title} /{}/", filter.text()) } else { title }
 }

@@ -1,9 +1,8 @@
-//! The state of the Segments pane: the verdicts on what was read, the selection, the retention form, and the reads of a
-//! compacted partition's keys.
+//! The state of the Segments pane, which shows what retention does with each segment: its rows, cursor and open form.
 //!
-//! The *host map* lists topics or partitions. The *facts* are the segments and settings that were read, and an
-//! *outlook* is what retention does with them, under the current settings or under the `retention.ms` and
-//! `retention.bytes` (the *limits*) that the operator *tries* in the form. *Marks* show damage and planned deletions.
+//! The pane has three levels: the topics, the partitions of one topic, and the segments of one partition. `refresh`
+//! turns the segments that were read (the *facts*) into an *outlook*, which says what retention deletes. While the
+//! retention form is open, a second outlook previews the `retention.ms` and `retention.bytes` that are typed there.
 
 pub(crate) mod facts;
 pub(crate) mod map;
@@ -12,7 +11,10 @@ pub(crate) mod outlook;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use self::facts::{HostKey, HostRow, Judged, LogKey, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys};
+use self::facts::{
+    HostRetentionVerdicts, MapScale, PartitionDirKey, RetentionFacts, RetentionRow, RetentionRowKey, SegmentKey,
+    find_by_dir_key, partition_dir_key, segment_keys,
+};
 use self::map::SegmentMarks;
 use self::outlook::{LimitsImpact, RetentionOutlook};
 use crate::dashboard::forms::retention::state::RetentionForm;
@@ -26,11 +28,10 @@ use crate::terms::{Order, Timestamp, TopicPartition};
 /// Records the last read of the facts, which decides when the next one is due.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct LastRead {
-    pub(crate) started: Option<Timestamp>,
-    pub(crate) ended: Option<Timestamp>,
-    /// The end of the newest job at the start of the read.
-    pub(crate) after_job: Option<Timestamp>,
+pub(crate) struct LastFactsRead {
+    pub(crate) started_at: Option<Timestamp>,
+    pub(crate) ended_at: Option<Timestamp>,
+    pub(crate) last_job_ended_at: Option<Timestamp>,
     pub(crate) broker_was_stopped: bool,
     pub(crate) broker_was_starting: bool,
     /// Whether the broker answered the dashboard's polls at the start of the read.
@@ -42,80 +43,73 @@ pub(crate) struct LastRead {
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "a running read and stale rows are independent")]
 pub struct SegmentsView {
-    /// The open partition. `None` shows the host map.
-    pub open: Option<LogKey>,
-    /// The topic whose partitions are listed. `None` lists the topics.
-    pub unfolded: Option<String>,
-    pub host_selected: Option<HostKey>,
-    pub selected: Option<SegmentKey>,
+    /// The pane lists its segments. Without one, it lists topics or partitions.
+    pub open_partition: Option<PartitionDirKey>,
+    /// The pane lists its partitions. Without one, it lists the topics.
+    pub opened_topic: Option<String>,
+    pub selected_row_key: Option<RetentionRowKey>,
+    pub selected_segment: Option<SegmentKey>,
     pub scale: MapScale,
     pub is_reading: bool,
-    /// The reason why the last read failed.
     pub error: Option<String>,
-    /// Hides the rows of the host map that do not match.
     pub(crate) filter: Filter,
     pub(crate) form: Option<RetentionForm>,
-    /// The form that was closed with Enter. `:shorten` can still use its limits, but the map no longer previews them.
-    pub(crate) submitted: Option<RetentionForm>,
-    pub(crate) last_read: LastRead,
-    pub(crate) keys: KeyReads,
-    /// Where the backup of a cleanup goes, once that is known.
-    pub(crate) backup_place: Option<BackupVolume>,
+    /// The form that was closed with Enter. `:shorten` can still use its limits, but the pane no longer previews them.
+    pub(crate) submitted_form: Option<RetentionForm>,
+    pub(crate) last_read: LastFactsRead,
+    pub(crate) key_reads: KeyReads,
+    pub(crate) backup_volume: Option<BackupVolume>,
     facts: Option<Arc<RetentionFacts>>,
+    /// The offsets that are drawn as damaged, or as deleted by a startup or a plan.
     pub(super) marks: SegmentMarks,
     /// What `marks` was built for: whether it includes what the next startup deletes, and the hash of the open plan.
-    pub(crate) marked_for: (bool, Option<String>),
+    pub(crate) marks_built_for: (bool, Option<String>),
     /// The topics that fill a volume.
-    growing: BTreeSet<String>,
-    /// The outlook under the current settings, whatever is tried.
-    pub(super) actual: RetentionOutlook,
-    tried: Option<RetentionOutlook>,
-    pub(super) rows: Vec<HostRow>,
+    growing_topics: BTreeSet<String>,
+    pub(super) actual_outlook: RetentionOutlook,
+    preview_outlook: Option<RetentionOutlook>,
+    pub(super) rows: Vec<RetentionRow>,
     fold: RowFold,
     /// The empty and internal partitions that `rows` leaves out.
-    pub(super) folded: u64,
+    pub(super) folded_count: u64,
     is_stale: bool,
 }
 
 impl SegmentsView {
-    /// Makes the next `refresh` rebuild the outlook and the rows.
-    pub(crate) fn touch(&mut self) {
+    pub(crate) fn mark_outdated(&mut self) {
         self.is_stale = true;
     }
 
-    /// Opens a partition, unless it is open already.
-    pub(crate) fn open(&mut self, log: LogKey) {
-        if self.open.as_ref() != Some(&log) {
-            self.open = Some(log);
-            self.selected = None;
-            self.touch();
+    pub(crate) fn show_segments_of(&mut self, log: PartitionDirKey) {
+        if self.open_partition.as_ref() != Some(&log) {
+            self.open_partition = Some(log);
+            self.selected_segment = None;
+            self.mark_outdated();
         }
     }
 
-    /// Lists the partitions of a topic.
-    pub(crate) fn open_topic(&mut self, topic: String) {
+    pub(crate) fn show_partitions_of(&mut self, topic: String) {
         self.filter.clear();
-        self.open = None;
-        self.host_selected = Some(HostKey::Topic(topic.clone()));
-        self.unfolded = Some(topic);
-        self.touch();
+        self.open_partition = None;
+        self.selected_row_key = Some(RetentionRowKey::Topic(topic.clone()));
+        self.opened_topic = Some(topic);
+        self.mark_outdated();
     }
 
-    /// Lists the empty and internal topics, or folds them again.
     pub(crate) fn toggle_fold(&mut self) {
         self.fold.toggle();
-        self.touch();
+        self.mark_outdated();
     }
 
     /// Returns why a compacted partition is large, by its keys if they were read.
     pub(crate) fn compacted_size(&self, log: &RetainedLog, judged: &LogRetention) -> Option<CompactedSize> {
-        Some(CompactedSize::of(log, judged)?.with_keys(self.keys.bytes_of(&key(log))))
+        Some(CompactedSize::explain(log, judged)?.with_keys(self.key_reads.counted_bytes(&partition_dir_key(log))))
     }
 
     /// Forgets the limits of a submitted form, so that no later action offers them.
     pub(crate) fn on_plan_applied(&mut self) {
-        if self.submitted.take().is_some() {
-            self.touch();
+        if self.submitted_form.take().is_some() {
+            self.mark_outdated();
         }
     }
 
@@ -125,85 +119,93 @@ impl SegmentsView {
     }
 
     pub(crate) fn is_growing(&self, topic: &str) -> bool {
-        self.growing.contains(topic)
+        self.growing_topics.contains(topic)
     }
 
-    pub(crate) fn set_growing(&mut self, topics: &BTreeSet<String>) {
-        if *topics != self.growing {
-            self.growing.clone_from(topics);
-            self.touch();
+    pub(crate) fn set_growing_topics(&mut self, topics: &BTreeSet<String>) {
+        if *topics != self.growing_topics {
+            self.growing_topics.clone_from(topics);
+            self.mark_outdated();
         }
     }
 
-    /// Computes the outlooks and the rows again if they are outdated or `facts` are new. The outlook for tried limits
-    /// exists only while the form is open.
+    /// Computes the outlooks and the rows again if they are outdated or `facts` are new.
     pub fn refresh(&mut self, facts: Option<&Arc<RetentionFacts>>) {
-        let are_new = facts.map(Arc::as_ptr) != self.facts.as_ref().map(Arc::as_ptr);
-        if !std::mem::take(&mut self.is_stale) && !are_new {
+        let has_new_facts = facts.map(Arc::as_ptr) != self.facts.as_ref().map(Arc::as_ptr);
+        if !std::mem::take(&mut self.is_stale) && !has_new_facts {
             return;
         }
         self.facts = facts.cloned();
-        self.tried = None;
+        self.preview_outlook = None;
         let Some(facts) = facts else {
-            self.actual = RetentionOutlook::default();
+            self.actual_outlook = RetentionOutlook::default();
             return self.rows.clear();
         };
-        if are_new {
-            self.actual = RetentionOutlook::new(&facts.host, WhatIf::default(), &|_| true);
+        if has_new_facts {
+            self.actual_outlook = RetentionOutlook::new(&facts.host, WhatIf::default(), &|_| true);
             if let Some(form) = &mut self.form {
-                form.propose(&facts.host);
+                form.propose_limits(&facts.host);
             }
         }
-        self.actual.mark(&facts.host, &self.marks, &self.growing);
+        self.actual_outlook.apply_marks(&facts.host, &self.marks, &self.growing_topics);
         if let Some(form) = &mut self.form {
             let covers = |partition: &TopicPartition| form.covers(partition);
-            let mut tried = RetentionOutlook::new(&facts.host, form.limits(), &covers);
-            tried.mark(&facts.host, &self.marks, &self.growing);
-            form.impact = LimitsImpact::new(&facts.host, &covers, &self.actual, &tried);
-            form.propose_backup(self.backup_place.as_ref());
-            self.tried = Some(tried);
+            let mut preview = RetentionOutlook::new(&facts.host, form.typed_limits(), &covers);
+            preview.apply_marks(&facts.host, &self.marks, &self.growing_topics);
+            form.impact = LimitsImpact::new(&facts.host, &covers, &self.actual_outlook, &preview);
+            form.propose_backup(self.backup_volume.as_ref());
+            self.preview_outlook = Some(preview);
         }
-        let topics = &self.actual.judged.topics;
-        self.unfolded.take_if(|name| topics.iter().all(|topic| topic.topic != *name));
+        self.rebuild_rows(facts);
+    }
+
+    /// Lists and folds the rows, and moves the cursor if its row is gone.
+    fn rebuild_rows(&mut self, facts: &RetentionFacts) {
+        let topics = &self.actual_outlook.verdicts.topics;
+        self.opened_topic.take_if(|name| topics.iter().all(|topic| topic.topic != *name));
         let mut rows = self.list_rows(facts);
         let is_top_level = self.listed_topic().is_none() && self.form.is_none() && !self.filter.is_active();
         // A row never disappears from under the cursor.
         let selected = self.selected_row(facts);
-        self.folded = if is_top_level && self.fold == RowFold::Closed {
-            self.outlook().fold(&mut rows, selected.as_ref())
+        self.folded_count = if is_top_level && self.fold == RowFold::Closed {
+            self.outlook().fold_minor_rows(&mut rows, selected.as_ref())
         } else {
             0
         };
         self.rows = rows;
-        if self.form.is_none() && self.host_cursor(facts).is_none() {
+        if self.form.is_none() && self.row_cursor(facts).is_none() {
             // The cursor stays with its topic when the level changes.
-            let topic = self.topic(facts);
-            let same = self.rows.iter().find(|row| self.outlook().topic(&facts.host, row) == topic.as_deref());
-            let row = same.or(self.rows.first());
-            self.host_selected = row.and_then(|row| self.key_of(facts, row));
+            let topic = self.selected_topic(facts);
+            let of_same_topic =
+                self.rows.iter().find(|row| self.outlook().topic_of(&facts.host, row) == topic.as_deref());
+            let row = of_same_topic.or(self.rows.first());
+            self.selected_row_key = row.and_then(|row| self.key_of(facts, row));
         }
     }
 
-    /// Returns the outlook that the pane shows.
+    /// Returns the outlook on screen: the preview while the form is open, and else that of the current settings.
     pub(crate) fn outlook(&self) -> &RetentionOutlook {
-        self.tried.as_ref().unwrap_or(&self.actual)
+        self.preview_outlook.as_ref().unwrap_or(&self.actual_outlook)
     }
 
-    /// Checks whether the pane shows tried limits instead of the current settings.
+    /// Checks whether the pane shows the form's limits instead of the current settings.
     pub(crate) fn is_preview(&self) -> bool {
-        self.tried.is_some() && !self.tried_limits().is_empty()
+        self.preview_outlook.is_some() && !self.tried_limits().is_empty()
     }
 
-    pub(crate) fn judged(&self) -> &Judged {
-        &self.outlook().judged
+    pub(crate) fn verdicts(&self) -> &HostRetentionVerdicts {
+        &self.outlook().verdicts
     }
 
-    fn list_rows(&self, facts: &RetentionFacts) -> Vec<HostRow> {
+    /// Returns the partitions that match the filter or belong to the listed topic, or else the topics, damaged first.
+    fn list_rows(&self, facts: &RetentionFacts) -> Vec<RetentionRow> {
         let outlook = self.outlook();
-        let logs_where = |is_listed: &dyn Fn(&RetainedLog) -> bool| -> Vec<HostRow> {
-            let numbers = outlook.ranked_logs.iter().copied();
-            let listed = numbers.filter(|&number| facts.host.logs.get(number).is_some_and(is_listed));
-            listed.map(HostRow::Log).collect()
+        let logs_where = |is_listed: &dyn Fn(&RetainedLog) -> bool| -> Vec<RetentionRow> {
+            let indexes = outlook.ranked_partitions.iter().copied();
+            indexes
+                .filter(|&index| facts.host.logs.get(index).is_some_and(is_listed))
+                .map(RetentionRow::Partition)
+                .collect()
         };
         let topic = self.listed_topic();
         let is_of_topic = |log: &RetainedLog| topic.is_none_or(|name| name == log.facts.topic_partition.topic);
@@ -211,14 +213,14 @@ impl SegmentsView {
         if self.form.is_none() && self.filter.is_active() {
             logs_where(&|log| {
                 let names = [&log.facts.dir_name, &log.facts.topic_partition.topic];
-                is_of_topic(log) && self.filter.lets_pass(names.into_iter().map(String::as_str))
+                is_of_topic(log) && self.filter.accepts(names.into_iter().map(String::as_str))
             })
         } else if topic.is_some() {
             logs_where(&is_of_topic)
         } else {
-            let mut rows = outlook.by_topic.clone();
+            let mut rows = outlook.top_level_rows.clone();
             if self.form.is_none() {
-                rows.order_by_cached_key(|row| outlook.drawn(row).get(SegmentFate::Damaged).segments == 0);
+                rows.order_by_cached_key(|row| outlook.tally_with_marks(row).get(SegmentFate::Damaged).segments == 0);
             }
             rows
         }
@@ -230,137 +232,133 @@ impl SegmentsView {
             Some(WhatIfScope::Host) => None,
             Some(WhatIfScope::Topic(topic)) => self.more_topics().is_empty().then_some(topic.as_str()),
             Some(WhatIfScope::Partition(partition)) => Some(&partition.topic),
-            None => self.unfolded.as_deref(),
+            None => self.opened_topic.as_deref(),
         }
     }
 
     /// Puts the cursor on a row, and goes to the level that lists it.
-    pub(crate) fn select(&mut self, facts: &RetentionFacts, key: HostKey) {
-        self.open = None;
-        self.host_selected = Some(key);
+    pub(crate) fn select(&mut self, facts: &RetentionFacts, key: RetentionRowKey) {
+        self.open_partition = None;
+        self.selected_row_key = Some(key);
         if !self.filter.is_active() {
-            let name = self.selected_log(facts).map(|log| &log.facts.topic_partition.topic);
-            let mut topics = self.judged().topics.iter();
-            let has_level = topics.any(|topic| Some(&topic.topic) == name && topic.logs.len() > 1);
-            self.unfolded = if has_level { name.cloned() } else { None };
+            let name = self.selected_partition(facts).map(|log| &log.facts.topic_partition.topic);
+            let mut topics = self.verdicts().topics.iter();
+            let has_several_partitions = topics.any(|topic| Some(&topic.topic) == name && topic.logs.len() > 1);
+            self.opened_topic = if has_several_partitions { name.cloned() } else { None };
         }
-        self.touch();
+        self.mark_outdated();
     }
 
     /// Returns the partition that is open or selected. A topic's row selects none.
-    pub(crate) fn selected_log<'a>(&self, facts: &'a RetentionFacts) -> Option<&'a RetainedLog> {
-        let selected = || match self.host_selected.as_ref()? {
-            HostKey::Log(key) => find(facts, key),
-            HostKey::Topic(_) => None,
+    pub(crate) fn selected_partition<'a>(&self, facts: &'a RetentionFacts) -> Option<&'a RetainedLog> {
+        let selected = || match self.selected_row_key.as_ref()? {
+            RetentionRowKey::Partition(key) => find_by_dir_key(facts, key),
+            RetentionRowKey::Topic(_) => None,
         };
-        self.open_log(facts).or_else(selected).map(|(_, log)| log)
+        self.find_open_partition(facts).or_else(selected).map(|(_, log)| log)
     }
 
-    /// Returns the topic that is open or selected.
-    pub fn topic(&self, facts: &RetentionFacts) -> Option<String> {
-        match (self.selected_log(facts), &self.host_selected) {
+    pub fn selected_topic(&self, facts: &RetentionFacts) -> Option<String> {
+        match (self.selected_partition(facts), &self.selected_row_key) {
             (Some(log), _) => Some(log.facts.topic_partition.topic.clone()),
-            (None, Some(HostKey::Topic(topic))) => Some(topic.clone()),
+            (None, Some(RetentionRowKey::Topic(topic))) => Some(topic.clone()),
             _ => None,
         }
     }
 
-    fn last_form(&self) -> Option<&RetentionForm> {
-        self.form.as_ref().or(self.submitted.as_ref())
+    fn open_or_submitted_form(&self) -> Option<&RetentionForm> {
+        self.form.as_ref().or(self.submitted_form.as_ref())
     }
 
     pub(crate) fn tried_limits(&self) -> WhatIf {
-        self.last_form().map_or_default(RetentionForm::limits)
+        self.open_or_submitted_form().map_or_default(RetentionForm::typed_limits)
     }
 
-    /// Returns the tried limits, if there are any and none is invalid.
+    /// Returns the form's limits, if there are any and none is invalid.
     pub(crate) fn valid_limits(&self) -> Option<WhatIf> {
-        let limits = self.last_form().filter(|form| !form.has_invalid_limit())?.limits();
+        let limits = self.open_or_submitted_form().filter(|form| !form.has_invalid_limit())?.typed_limits();
         (!limits.is_empty()).then_some(limits)
     }
 
-    /// Returns the partitions that the tried limits apply to.
-    pub fn scope(&self, facts: &RetentionFacts) -> WhatIfScope {
-        if let Some(form) = self.last_form() {
+    /// Returns the partitions that the form's limits apply to.
+    pub fn limits_scope(&self, facts: &RetentionFacts) -> WhatIfScope {
+        if let Some(form) = self.open_or_submitted_form() {
             return form.scope.clone();
         }
-        match self.selected_log(facts) {
+        match self.selected_partition(facts) {
             Some(log) => WhatIfScope::Partition(log.facts.topic_partition.clone()),
-            None => self.topic(facts).map_or(WhatIfScope::Host, WhatIfScope::Topic),
+            None => self.selected_topic(facts).map_or(WhatIfScope::Host, WhatIfScope::Topic),
         }
     }
 
-    /// Returns the topics that the tried limits apply to beside [`Self::scope`].
+    /// Returns the topics that the form's limits apply to beside [`Self::limits_scope`].
     pub(crate) fn more_topics(&self) -> &[String] {
-        self.last_form().map_or(&[], |form| form.more_topics.as_slice())
+        self.open_or_submitted_form().map_or(&[], |form| form.more_topics.as_slice())
     }
 
-    pub(crate) fn open_log<'a>(&self, facts: &'a RetentionFacts) -> Option<(usize, &'a RetainedLog)> {
-        find(facts, self.open.as_ref()?)
+    pub(crate) fn find_open_partition<'a>(&self, facts: &'a RetentionFacts) -> Option<(usize, &'a RetainedLog)> {
+        find_by_dir_key(facts, self.open_partition.as_ref()?)
     }
 
-    pub(crate) fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
+    pub(crate) fn row_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
         let row = self.selected_row(facts)?;
         self.rows.iter().position(|candidate| *candidate == row)
     }
 
-    fn selected_row(&self, facts: &RetentionFacts) -> Option<HostRow> {
-        Some(match self.host_selected.as_ref()? {
-            HostKey::Log(key) => HostRow::Log(find(facts, key)?.0),
-            HostKey::Topic(name) => {
-                let mut topics = self.judged().topics.iter();
-                HostRow::Topic(topics.position(|topic| topic.topic == *name)?)
+    fn selected_row(&self, facts: &RetentionFacts) -> Option<RetentionRow> {
+        Some(match self.selected_row_key.as_ref()? {
+            RetentionRowKey::Partition(key) => RetentionRow::Partition(find_by_dir_key(facts, key)?.0),
+            RetentionRowKey::Topic(name) => {
+                RetentionRow::Topic(self.verdicts().topics.iter().position(|sums| sums.topic == *name)?)
             }
         })
     }
 
-    pub(crate) fn key_of(&self, facts: &RetentionFacts, row: &HostRow) -> Option<HostKey> {
+    pub(crate) fn key_of(&self, facts: &RetentionFacts, row: &RetentionRow) -> Option<RetentionRowKey> {
         Some(match *row {
-            HostRow::Topic(number) => HostKey::Topic(self.judged().topics.get(number)?.topic.clone()),
-            HostRow::Log(number) => HostKey::Log(key(facts.host.logs.get(number)?)),
+            RetentionRow::Topic(index) => RetentionRowKey::Topic(self.verdicts().topics.get(index)?.topic.clone()),
+            RetentionRow::Partition(index) => {
+                RetentionRowKey::Partition(partition_dir_key(facts.host.logs.get(index)?))
+            }
         })
     }
 
     /// Returns the index of the selected row of a partition. Without a selection it is the first row.
     pub(crate) fn segment_cursor(&self, log: &RetainedLog) -> Option<usize> {
-        let selected = |wanted| segment_keys(log).position(|key| key == wanted);
-        let first = || segment_keys(log).next().map(|_| 0);
-        self.selected.and_then(selected).or_else(first)
+        let index = self.selected_segment.and_then(|selected| segment_keys(log).position(|key| key == selected));
+        index.or_else(|| segment_keys(log).next().map(|_| 0))
     }
 }
 
-/// The read of keys that is running. There is at most one.
+/// The running read of a compacted partition's record keys, which counts its live and overwritten bytes.
 #[derive(Debug, Clone)]
-pub(crate) struct RunningRead {
+pub(crate) struct RunningKeyRead {
     pub(crate) id: u64,
-    pub(crate) log: LogKey,
+    pub(crate) log: PartitionDirKey,
     /// Whether it reads at full speed, because the broker was stopped when it began.
-    pub(crate) is_unlimited: bool,
+    pub(crate) is_full_speed: bool,
     pub(crate) percent: u64,
 }
 
-/// The result of a read of keys, and when it ended.
 #[derive(Debug, Clone)]
-pub(crate) struct FinishedRead {
+pub(crate) struct FinishedKeyRead {
     pub(crate) result: Result<KeyBytes, String>,
     pub(crate) at: Timestamp,
 }
 
-/// The reads of the keys of compacted partitions.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct KeyReads {
     pub(crate) last_id: u64,
-    pub(crate) running: Option<RunningRead>,
-    pub(crate) finished: BTreeMap<LogKey, FinishedRead>,
+    pub(crate) running: Option<RunningKeyRead>,
+    pub(crate) finished: BTreeMap<PartitionDirKey, FinishedKeyRead>,
 }
 
 impl KeyReads {
-    pub(crate) fn running_for(&self, log: &LogKey) -> Option<&RunningRead> {
+    pub(crate) fn running_for(&self, log: &PartitionDirKey) -> Option<&RunningKeyRead> {
         self.running.as_ref().filter(|read| read.log == *log)
     }
 
-    /// Returns what the last read of a partition has counted.
-    pub(crate) fn bytes_of(&self, log: &LogKey) -> Option<KeyBytes> {
+    pub(crate) fn counted_bytes(&self, log: &PartitionDirKey) -> Option<KeyBytes> {
         self.finished.get(log)?.result.as_ref().ok().copied()
     }
 }

@@ -1,16 +1,17 @@
-//! What retention does on a whole host under one set of limits.
+//! Computes what retention does on a whole host under one set of *limits*: `retention.ms` and `retention.bytes`, as
+//! they are set or as the operator tries them in the retention form.
 //!
-//! The *limits* are `retention.ms` and `retention.bytes`, either as they are set or as the operator *tries* them in the
-//! retention form. The Segments pane draws from these sums, which are computed and ranked once. A `FateTally` counts
-//! segments by what will happen to them, and *marks* add damage and what a startup or a plan would delete.
+//! The Segments pane draws from these sums, which are computed and ranked once. A `FateTally` counts segments by what
+//! will happen to them. *Marks* add damage, and what a startup or a plan would delete. A partition is identified by its
+//! index in `HostRetention::logs`.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::facts::{HostRow, Judged};
+use super::facts::{HostRetentionVerdicts, RetentionRow};
 use super::map::SegmentMarks;
-use crate::dashboard::kit::{MIN_FOLDED, is_minor};
+use crate::dashboard::kit::{MIN_FOLDED_ROWS, is_minor_partition};
 use crate::dashboard::state::logs::write_rates::WriteRates;
 use crate::plan::retention::{
     HostRetention, LogRetention, LogRole, PolicyEvidence, RetainedLog, RetentionLimits, RetentionReason,
@@ -24,155 +25,157 @@ const MAX_PARTITION_ROWS: usize = 100;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RetentionOutlook {
-    pub(crate) judged: Judged,
+    pub(crate) verdicts: HostRetentionVerdicts,
     pub(crate) total: FateTally,
     /// The bytes that wait for the log cleaner.
     pub(crate) compaction_backlog: u64,
-    /// The top level of the pane, most to delete first. A topic with one partition on this host has the row of that partition.
-    pub(super) by_topic: Vec<HostRow>,
+    /// The top level of the pane, most to delete first. A topic with one partition here has the row of that partition.
+    pub(super) top_level_rows: Vec<RetentionRow>,
     /// The rows of the overview: partitions, or topics on a large host. Damaged and growing ones come first.
-    pub(crate) ranked: Vec<HostRow>,
-    /// The numbers of all partitions, most to delete first.
-    pub(super) ranked_logs: Vec<usize>,
-    /// The empty and internal partitions that [`Self::ranked`] leaves out.
-    pub(crate) folded: u64,
+    pub(crate) overview_rows: Vec<RetentionRow>,
+    /// The indexes of all partitions, most to delete first.
+    pub(super) ranked_partitions: Vec<usize>,
+    /// The empty and internal partitions that the overview leaves out.
+    pub(crate) folded_count: u64,
     /// For each partition, whether it is empty or internal and has no problem.
     is_minor: Vec<bool>,
     /// The limits that each partition was judged by.
     limits: Vec<RetentionLimits>,
-    logs: Vec<FateTally>,
-    topics: Vec<FateTally>,
+    log_tallies: Vec<FateTally>,
+    topic_tallies: Vec<FateTally>,
     ranked_topics: Vec<usize>,
-    /// What the map shows of each partition that has marks.
-    marked: BTreeMap<usize, FateTally>,
-    /// What the map shows of the whole host.
-    pub(crate) total_drawn: FateTally,
+    marked_tallies: BTreeMap<usize, FateTally>,
+    pub(crate) total_with_marks: FateTally,
 }
 
 impl RetentionOutlook {
-    /// Judges the partitions that `covers` selects by `limits`, and the others by their settings. The former rank first.
-    pub(crate) fn new(host: &HostRetention, limits: WhatIf, covers: &dyn Fn(&TopicPartition) -> bool) -> Self {
+    /// Judges the partitions in scope by `limits`, and the others by their settings. The former rank first.
+    pub(crate) fn new(host: &HostRetention, limits: WhatIf, is_in_scope: &dyn Fn(&TopicPartition) -> bool) -> Self {
         let mut outlook = Self::default();
         for log in &host.logs {
-            let own = if covers(&log.facts.topic_partition) { log.limits.what_if(limits) } else { log.limits };
-            let judged = plan_retention(&log.facts, &own, host.now);
+            let applied = if is_in_scope(&log.facts.topic_partition) { log.limits.what_if(limits) } else { log.limits };
+            let judged = plan_retention(&log.facts, &applied, host.now);
             let tally = FateTally::of(log, &judged);
             outlook.total += &tally;
-            outlook.logs.push(tally);
-            outlook.limits.push(own);
+            outlook.log_tallies.push(tally);
+            outlook.limits.push(applied);
             let dirty = judged.dirty.map_or(0, |dirty| dirty.dirty_bytes);
             outlook.compaction_backlog = outlook.compaction_backlog.saturating_add(dirty);
-            outlook.judged.logs.push(judged);
+            outlook.verdicts.logs.push(judged);
         }
-        outlook.judged.topics = host.topics(&outlook.judged.logs);
-        for topic in &outlook.judged.topics {
-            outlook.topics.push(topic.logs.iter().filter_map(|&number| outlook.logs.get(number)).copied().sum());
+        outlook.verdicts.topics = host.topics(&outlook.verdicts.logs);
+        for topic in &outlook.verdicts.topics {
+            let tallies = topic.logs.iter().filter_map(|&index| outlook.log_tallies.get(index));
+            outlook.topic_tallies.push(tallies.copied().sum());
         }
-        outlook.rank(host, covers);
+        outlook.rank(host, is_in_scope);
         outlook
     }
 
-    fn rank(&mut self, host: &HostRetention, covers: &dyn Fn(&TopicPartition) -> bool) {
-        let partition = |number: usize| host.logs.get(number).map(|log| &log.facts.topic_partition);
-        let in_scope = |number: usize| partition(number).is_some_and(covers);
+    /// Orders the partitions and the topics: those in scope first, then those with the most to delete.
+    fn rank(&mut self, host: &HostRetention, is_in_scope: &dyn Fn(&TopicPartition) -> bool) {
+        let partition = |index: usize| host.logs.get(index).map(|log| &log.facts.topic_partition);
+        let in_scope = |index: usize| partition(index).is_some_and(is_in_scope);
         let mut logs: Vec<usize> = (0..host.logs.len()).collect();
-        logs.order_by_cached_key(|&number| {
-            let urgency = self.tally(&HostRow::Log(number)).urgency();
-            (Reverse((in_scope(number), urgency)), partition(number))
+        logs.order_by_cached_key(|&index| {
+            let urgency = self.tally(&RetentionRow::Partition(index)).urgency();
+            (Reverse((in_scope(index), urgency)), partition(index))
         });
-        let mut topics: Vec<_> = self.judged.topics.iter().enumerate().collect();
-        topics.order_by_cached_key(|(number, topic)| {
-            let urgency = self.tally(&HostRow::Topic(*number)).urgency();
+        let mut topics: Vec<_> = self.verdicts.topics.iter().enumerate().collect();
+        topics.order_by_cached_key(|(index, topic)| {
+            let urgency = self.tally(&RetentionRow::Topic(*index)).urgency();
             Reverse((topic.logs.iter().copied().any(in_scope), urgency))
         });
-        self.ranked_topics = topics.iter().map(|topic| topic.0).collect();
-        let rows = topics.iter().map(|(number, topic)| match topic.logs[..] {
-            [only] => HostRow::Log(only),
-            _ => HostRow::Topic(*number),
+        self.ranked_topics = topics.iter().map(|(index, _)| *index).collect();
+        let rows = topics.iter().map(|(index, topic)| match topic.logs[..] {
+            [only] => RetentionRow::Partition(only),
+            _ => RetentionRow::Topic(*index),
         });
-        self.by_topic = rows.collect();
-        self.ranked_logs = logs;
+        self.top_level_rows = rows.collect();
+        self.ranked_partitions = logs;
     }
 
-    /// Adds the marks to the sums that are drawn, and ranks the rows of the overview.
-    pub(super) fn mark(&mut self, host: &HostRetention, marks: &SegmentMarks, growing: &BTreeSet<String>) {
-        let logs = host.logs.iter().zip(&self.judged.logs).enumerate();
-        self.marked =
-            logs.filter_map(|(number, (log, judged))| Some((number, marks.tally(&log.facts, judged)?))).collect();
-        self.total_drawn = self.drawn_logs(&self.ranked_logs);
-        let is_minor = |(number, (log, tally)): (usize, (&RetainedLog, &FateTally))| {
-            let has_problem = self.marked.contains_key(&number)
+    /// Adds the marks to the sums, and then finds the minor partitions and ranks the rows of the overview.
+    pub(super) fn apply_marks(&mut self, host: &HostRetention, marks: &SegmentMarks, growing: &BTreeSet<String>) {
+        let logs = host.logs.iter().zip(&self.verdicts.logs).enumerate();
+        self.marked_tallies =
+            logs.filter_map(|(index, (log, judged))| Some((index, marks.tally(&log.facts, judged)?))).collect();
+        self.total_with_marks = self.sum_with_marks(&self.ranked_partitions);
+        let is_minor = |(index, (log, tally)): (usize, (&RetainedLog, &FateTally))| {
+            let has_problem = self.marked_tallies.contains_key(&index)
                 || tally.get(SegmentFate::Blocked).segments > 0
                 || growing.contains(&log.facts.topic_partition.topic);
-            !has_problem && is_minor(&log.facts.dir_name, Some(tally.all().bytes))
+            !has_problem && is_minor_partition(&log.facts.dir_name, Some(tally.total().bytes))
         };
-        self.is_minor = host.logs.iter().zip(&self.logs).enumerate().map(is_minor).collect();
-        let mut rows: Vec<_> = if self.is_minor.iter().filter(|is_minor| !**is_minor).count() <= MAX_PARTITION_ROWS {
-            self.ranked_logs.iter().copied().map(HostRow::Log).collect()
+        self.is_minor = host.logs.iter().zip(&self.log_tallies).enumerate().map(is_minor).collect();
+        let listed_partitions = self.is_minor.iter().filter(|is_minor| !**is_minor).count();
+        let mut rows: Vec<_> = if listed_partitions <= MAX_PARTITION_ROWS {
+            self.ranked_partitions.iter().copied().map(RetentionRow::Partition).collect()
         } else {
-            self.ranked_topics.iter().copied().map(HostRow::Topic).collect()
+            self.ranked_topics.iter().copied().map(RetentionRow::Topic).collect()
         };
-        self.folded = self.fold(&mut rows, None);
+        self.folded_count = self.fold_minor_rows(&mut rows, None);
         rows.order_by_cached_key(|row| {
-            let logs = self.logs_of(row).iter().filter_map(|&number| host.logs.get(number));
-            let [is_damaged, is_loss] = logs.map(|log| marks.danger(&log.facts)).max().unwrap_or_default();
-            let is_growing = self.topic(host, row).is_some_and(|topic| growing.contains(topic));
-            Reverse((is_damaged && is_loss, is_damaged, is_growing, is_loss))
+            let logs = self.partition_indexes(row).iter().filter_map(|&index| host.logs.get(index));
+            let danger = logs.map(|log| marks.danger(&log.facts)).max().unwrap_or_default();
+            let is_growing = self.topic_of(host, row).is_some_and(|topic| growing.contains(topic));
+            Reverse((danger.is_damaged && danger.loses_records, danger.is_damaged, is_growing, danger.loses_records))
         });
-        self.ranked = rows;
+        self.overview_rows = rows;
     }
 
-    /// Removes the rows that have only minor partitions, except for `kept`, and returns the number of their partitions.
-    pub(super) fn fold(&self, rows: &mut Vec<HostRow>, kept: Option<&HostRow>) -> u64 {
-        let is_minor = |row: &HostRow| self.logs_of(row).iter().all(|number| self.is_minor.get(*number) == Some(&true));
+    /// Removes the rows that have only minor partitions, except for `selected`. Returns how many partitions they had.
+    pub(super) fn fold_minor_rows(&self, rows: &mut Vec<RetentionRow>, selected: Option<&RetentionRow>) -> u64 {
+        let is_minor = |row: &RetentionRow| {
+            self.partition_indexes(row).iter().all(|index| self.is_minor.get(*index) == Some(&true))
+        };
         let (minor, others): (Vec<_>, Vec<_>) =
-            rows.iter().cloned().partition(|row| is_minor(row) && Some(row) != kept);
-        let partitions: usize = minor.iter().map(|row| self.logs_of(row).len()).sum();
-        if partitions < MIN_FOLDED || others.is_empty() && minor.len() < MIN_FOLDED {
+            rows.iter().cloned().partition(|row| is_minor(row) && Some(row) != selected);
+        let partitions: usize = minor.iter().map(|row| self.partition_indexes(row).len()).sum();
+        let would_empty_short_list = others.is_empty() && minor.len() < MIN_FOLDED_ROWS;
+        if partitions < MIN_FOLDED_ROWS || would_empty_short_list {
             return 0;
         }
         *rows = others;
         partitions as u64
     }
 
-    /// Returns the numbers of the partitions of a row.
-    pub(crate) fn logs_of<'a>(&'a self, row: &'a HostRow) -> &'a [usize] {
+    pub(crate) fn partition_indexes<'a>(&'a self, row: &'a RetentionRow) -> &'a [usize] {
         match row {
-            HostRow::Log(number) => std::slice::from_ref(number),
-            HostRow::Topic(number) => self.judged.topics.get(*number).map_or(&[], |topic| &topic.logs),
+            RetentionRow::Partition(index) => std::slice::from_ref(index),
+            RetentionRow::Topic(index) => self.verdicts.topics.get(*index).map_or(&[], |topic| &topic.logs),
         }
     }
 
-    /// Returns the sums of a row as the map shows it, with its marks.
-    pub(crate) fn drawn(&self, row: &HostRow) -> FateTally {
-        if self.marked.is_empty() { self.tally(row) } else { self.drawn_logs(self.logs_of(row)) }
+    pub(crate) fn tally_with_marks(&self, row: &RetentionRow) -> FateTally {
+        if self.marked_tallies.is_empty() { self.tally(row) } else { self.sum_with_marks(self.partition_indexes(row)) }
     }
 
-    fn drawn_logs(&self, numbers: &[usize]) -> FateTally {
-        numbers.iter().filter_map(|number| self.marked.get(number).or(self.logs.get(*number)).copied()).sum()
+    fn sum_with_marks(&self, indexes: &[usize]) -> FateTally {
+        let tally = |index: &usize| self.marked_tallies.get(index).or(self.log_tallies.get(*index)).copied();
+        indexes.iter().filter_map(tally).sum()
     }
 
-    /// Checks whether the overview lists topics.
-    pub(crate) fn is_by_topic(&self) -> bool {
-        matches!(self.ranked.first(), Some(HostRow::Topic(_)))
+    pub(crate) fn is_overview_by_topic(&self) -> bool {
+        matches!(self.overview_rows.first(), Some(RetentionRow::Topic(_)))
     }
 
-    pub(crate) fn topic<'a>(&'a self, host: &'a HostRetention, row: &HostRow) -> Option<&'a str> {
+    pub(crate) fn topic_of<'a>(&'a self, host: &'a HostRetention, row: &RetentionRow) -> Option<&'a str> {
         Some(match *row {
-            HostRow::Topic(number) => self.judged.topics.get(number)?.topic.as_str(),
-            HostRow::Log(number) => host.logs.get(number)?.facts.topic_partition.topic.as_str(),
+            RetentionRow::Topic(index) => self.verdicts.topics.get(index)?.topic.as_str(),
+            RetentionRow::Partition(index) => host.logs.get(index)?.facts.topic_partition.topic.as_str(),
         })
     }
 
     /// Returns the limits of a row. The partitions of a topic share them.
-    pub(crate) fn limits(&self, row: &HostRow) -> Option<&RetentionLimits> {
-        self.limits.get(*self.logs_of(row).first()?)
+    pub(crate) fn limits_of(&self, row: &RetentionRow) -> Option<&RetentionLimits> {
+        self.limits.get(*self.partition_indexes(row).first()?)
     }
 
-    pub(crate) fn tally(&self, row: &HostRow) -> FateTally {
+    pub(crate) fn tally(&self, row: &RetentionRow) -> FateTally {
         let tally = match *row {
-            HostRow::Topic(number) => self.topics.get(number),
-            HostRow::Log(number) => self.logs.get(number),
+            RetentionRow::Topic(index) => self.topic_tallies.get(index),
+            RetentionRow::Partition(index) => self.log_tallies.get(index),
         };
         tally.copied().unwrap_or_default()
     }
@@ -186,7 +189,7 @@ pub(crate) struct SegmentSums {
     /// The offsets that the segments span. Compaction and transaction markers make the number of records smaller.
     pub(crate) offsets: u64,
     /// The disk space of the segments with their index files.
-    pub(crate) on_disk: u64,
+    pub(crate) disk_bytes: u64,
 }
 
 impl SegmentSums {
@@ -196,7 +199,7 @@ impl SegmentSums {
             let first = segment.base_offset;
             let next = facts.next_offset(index).unwrap_or(first).max(first);
             self.segments += 1;
-            self.on_disk = self.on_disk.saturating_add(segment.freed);
+            self.disk_bytes = self.disk_bytes.saturating_add(segment.freed);
             self.bytes = self.bytes.saturating_add(segment.bytes);
             self.offsets = self.offsets.saturating_add(next.0.abs_diff(first.0));
         }
@@ -209,12 +212,11 @@ pub(crate) struct LimitsImpact {
     /// What Kafka would delete under the tried limits.
     pub(crate) deleted: SegmentSums,
     /// The part of `deleted` that has not expired under the current settings.
-    pub(crate) additional: SegmentSums,
+    pub(crate) newly_expired: SegmentSums,
     /// What has expired under the current settings, but not under the tried limits.
-    pub(crate) spared: SegmentSums,
+    pub(crate) no_longer_expired: SegmentSums,
     /// The part of `deleted` that a cleanup can remove while the broker is stopped.
-    pub(crate) offline: SegmentSums,
-    /// The log dirs that hold `offline`.
+    pub(crate) deletable_offline: SegmentSums,
     pub(crate) offline_dirs: BTreeSet<PathBuf>,
     pub(crate) blocked_bytes: u64,
     pub(crate) unknown_bytes: u64,
@@ -226,27 +228,29 @@ pub(crate) struct LimitsImpact {
 impl LimitsImpact {
     pub(crate) fn new(
         host: &HostRetention,
-        covers: &dyn Fn(&TopicPartition) -> bool,
+        is_in_scope: &dyn Fn(&TopicPartition) -> bool,
         actual: &RetentionOutlook,
         tried: &RetentionOutlook,
     ) -> Self {
         let mut impact = Self::default();
-        let verdicts = actual.judged.logs.iter().zip(&tried.judged.logs);
-        for (number, (log, (before, after))) in host.logs.iter().zip(verdicts).enumerate() {
-            if !covers(&log.facts.topic_partition) {
+        let verdicts = actual.verdicts.logs.iter().zip(&tried.verdicts.logs);
+        for (index, (log, (actual_verdicts, tried_verdicts))) in host.logs.iter().zip(verdicts).enumerate() {
+            if !is_in_scope(&log.facts.topic_partition) {
                 continue;
             }
-            let before = before.deleted();
-            let after = after.deleted();
-            impact.deleted.add(log, 0..after);
-            impact.additional.add(log, before..after);
-            impact.spared.add(log, after..before);
+            // Retention deletes from the front, so these counts are also the indexes of the first kept segments.
+            let deleted_now = actual_verdicts.deleted_count();
+            let deleted_if_tried = tried_verdicts.deleted_count();
+            impact.deleted.add(log, 0..deleted_if_tried);
+            impact.newly_expired.add(log, deleted_now..deleted_if_tried);
+            impact.no_longer_expired.add(log, deleted_if_tried..deleted_now);
             if allows_cleanup(log) {
-                let closed = log.facts.segments.len().saturating_sub(1);
-                impact.offline.add(log, 0..after.min(closed));
-                impact.offline_dirs.extend((after.min(closed) > 0).then(|| log.facts.log_dir.clone()));
+                // A cleanup never takes the active segment.
+                let removable = deleted_if_tried.min(log.facts.segments.len().saturating_sub(1));
+                impact.deletable_offline.add(log, 0..removable);
+                impact.offline_dirs.extend((removable > 0).then(|| log.facts.log_dir.clone()));
             }
-            let tally = tried.tally(&HostRow::Log(number));
+            let tally = tried.tally(&RetentionRow::Partition(index));
             impact.blocked_bytes += tally.get(SegmentFate::Blocked).bytes;
             impact.unknown_bytes += tally.get(SegmentFate::Unknown).bytes;
             impact.partitions += 1;
@@ -256,7 +260,7 @@ impl LimitsImpact {
     }
 }
 
-/// Checks whether a cleanup plan takes segments from `log` at all.
+/// Checks whether krescue's offline cleanup deletes segments of `log` at all.
 fn allows_cleanup(log: &RetainedLog) -> bool {
     log.facts.role == LogRole::Current
         && !log.limits.may_be_tiered()
@@ -265,7 +269,7 @@ fn allows_cleanup(log: &RetainedLog) -> bool {
 
 /// The oldest segment of a partition, which has not expired yet.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Expiry<'a> {
+pub(crate) struct NextExpiry<'a> {
     pub(crate) log: &'a RetainedLog,
     pub(crate) bytes: u64,
     pub(crate) seconds: u64,
@@ -282,13 +286,12 @@ pub(crate) enum ExpiryCause {
     Size,
 }
 
-/// Returns the segment that expires first.
 pub(crate) fn next_expiry<'a>(
     host: &'a HostRetention,
-    judged: &Judged,
+    judged: &HostRetentionVerdicts,
     writes: Option<&WriteRates>,
-) -> Option<Expiry<'a>> {
-    let rate = |log: &RetainedLog| writes.map_or(0, |writes| writes.of_partition(&log.facts.topic_partition));
+) -> Option<NextExpiry<'a>> {
+    let rate = |log: &RetainedLog| writes.map_or(0, |writes| writes.partition_rate(&log.facts.topic_partition));
     let logs = host.logs.iter().zip(&judged.logs);
     logs.filter_map(|(log, judged)| expiry_of_oldest(host, log, judged, rate(log))).min_by_key(|expiry| expiry.seconds)
 }
@@ -299,7 +302,7 @@ fn expiry_of_oldest<'a>(
     log: &'a RetainedLog,
     judged: &LogRetention,
     rate: u64,
-) -> Option<Expiry<'a>> {
+) -> Option<NextExpiry<'a>> {
     let segment = log.facts.segments.first()?;
     let verdict = judged.segments.first()?;
     let is_kept = matches!(verdict.verdict, RetentionVerdict::Keep | RetentionVerdict::Compact);
@@ -312,8 +315,8 @@ fn expiry_of_oldest<'a>(
         (at.0.abs_diff(host.now.0) / 1000, cause)
     });
     // An active segment grows with its partition, so the size limit reaches it only after it has rolled.
-    let missing = verdict.over_bytes.filter(|over| *over < 0 && !is_active).map(i64::unsigned_abs);
-    let by_size = missing.and_then(|bytes| bytes.checked_div(rate)).map(|seconds| (seconds, ExpiryCause::Size));
+    let bytes_to_limit = verdict.over_bytes.filter(|over| *over < 0 && !is_active).map(i64::unsigned_abs);
+    let by_size = bytes_to_limit.and_then(|bytes| bytes.checked_div(rate)).map(|seconds| (seconds, ExpiryCause::Size));
     let (seconds, cause) = by_time.into_iter().chain(by_size).min_by_key(|(seconds, _)| *seconds)?;
-    Some(Expiry { log, bytes: segment.bytes, seconds, cause })
+    Some(NextExpiry { log, bytes: segment.bytes, seconds, cause })
 }

@@ -1,12 +1,11 @@
-//! The contents of a log dir by kind, topic, partition and segment, and the order of the log dirs and of their
-//! contents.
+//! Builds and sorts the rows of the Volumes pane: what a log dir holds, by kind, topic, partition and segment.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::load::Loads;
-use crate::dashboard::kit::{Sort, SortKey, natural};
+use super::load::VolumeProjections;
+use crate::dashboard::kit::{Sort, SortKey, natural_cmp};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, Pressure, VolumeFacts, VolumeRow};
@@ -17,10 +16,10 @@ use crate::terms::{Order, Timestamp};
 pub enum UsageKey {
     Kind(UsageKind),
     Topic(String),
-    /// A partition dir.
-    Log(String),
+    /// A partition dir, by its name.
+    PartitionDir(String),
     /// A file or directory that is not Kafka's. One outside the log dir has an absolute path.
-    Entry(String),
+    ForeignEntry(String),
     /// A segment, by its base offset.
     Segment(i64),
     /// A file in a partition dir that belongs to no segment.
@@ -31,8 +30,8 @@ impl UsageKey {
     pub(crate) fn name(&self) -> String {
         match self {
             Self::Kind(kind) => kind_name(*kind).to_owned(),
-            Self::Entry(path) => path.split_inclusive('/').next_back().unwrap_or_default().to_owned(),
-            Self::Topic(name) | Self::Log(name) | Self::File(name) => name.clone(),
+            Self::ForeignEntry(path) => path.split_inclusive('/').next_back().unwrap_or_default().to_owned(),
+            Self::Topic(name) | Self::PartitionDir(name) | Self::File(name) => name.clone(),
             Self::Segment(base) => format!("{base:020}"),
         }
     }
@@ -41,8 +40,8 @@ impl UsageKey {
     pub(crate) fn can_open(&self) -> bool {
         match self {
             Self::Kind(kind) => *kind != UsageKind::Own,
-            Self::Topic(_) | Self::Log(_) => true,
-            Self::Entry(path) => is_outside_dir(path.as_ref()),
+            Self::Topic(_) | Self::PartitionDir(_) => true,
+            Self::ForeignEntry(path) => is_outside_dir(path.as_ref()),
             Self::Segment(_) | Self::File(_) => false,
         }
     }
@@ -73,15 +72,14 @@ pub struct UsageItem {
     /// The number and size of its files.
     pub usage: Usage,
     /// The number of partition dirs that it has files in.
-    pub logs: u64,
+    pub partition_dirs: u64,
     /// The number of `.log` files in those dirs.
     pub segments: u64,
     /// The length of its `.log` files, which the other panes show as SIZE.
     pub(crate) log_bytes: u64,
     /// The bytes that the file system has reserved after the ends of those files.
     pub(crate) preallocated: u64,
-    /// The bytes written in the last 24 hours.
-    pub(crate) written: u64,
+    pub(crate) written_last_day: u64,
     /// When a broker last wrote to it.
     pub written_at: Option<Timestamp>,
     /// Why it could not be read, or another problem with it.
@@ -93,11 +91,11 @@ impl UsageItem {
         Self {
             key,
             usage: Usage::default(),
-            logs: 0,
+            partition_dirs: 0,
             segments: 0,
             log_bytes: 0,
             preallocated: 0,
-            written: 0,
+            written_last_day: 0,
             written_at: None,
             note: None,
         }
@@ -105,7 +103,7 @@ impl UsageItem {
 
     fn of_log(facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) -> Self {
         let note = log.error.as_ref().map(ToString::to_string);
-        let mut item = Self { note, ..Self::new(UsageKey::Log(log.name.clone())) };
+        let mut item = Self { note, ..Self::new(UsageKey::PartitionDir(log.name.clone())) };
         item.add_log(facts, log, kind);
         item
     }
@@ -113,14 +111,14 @@ impl UsageItem {
     /// Adds the files of one kind in a partition dir.
     fn add_log(&mut self, facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) {
         self.usage.add(log.usage.of(kind));
-        self.logs += 1;
+        self.partition_dirs += 1;
         self.written_at = self.written_at.max(log.written_at);
         // Stale files in a partition dir are not its segments.
         if log.kind == kind {
             self.segments += log.segments;
             self.log_bytes = self.log_bytes.saturating_add(log.data.len);
             self.preallocated = self.preallocated.saturating_add(facts.preallocated_in(log));
-            self.written = self.written.saturating_add(log.written.day);
+            self.written_last_day = self.written_last_day.saturating_add(log.written.day);
         }
     }
 
@@ -128,16 +126,16 @@ impl UsageItem {
         self.key.name()
     }
 
-    fn order(&self, other: &Self) -> std::cmp::Ordering {
-        natural(&self.name(), &other.name()).then_with(|| self.key.cmp(&other.key))
+    fn cmp_by_name(&self, other: &Self) -> std::cmp::Ordering {
+        natural_cmp(&self.name(), &other.name()).then_with(|| self.key.cmp(&other.key))
     }
 }
 
 /// The files of a partition dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FilesOfLog {
-    pub dir: PathBuf,
-    pub name: String,
+pub struct PartitionFileList {
+    pub log_dir: PathBuf,
+    pub dir_name: String,
     /// The files, or why they could not be listed.
     pub files: Result<Arc<[FileUsage]>, String>,
 }
@@ -147,8 +145,8 @@ pub(crate) fn topic_of(log: &LogUsage) -> String {
     log.topic().unwrap_or_else(|| log.name.clone())
 }
 
-/// Returns the contents at the end of `path` in a log dir, in any order.
-pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<UsageItem> {
+/// Returns the rows that the drill-down `path` leads to, in any order. `files` is the listing of an open partition.
+pub(super) fn items_at_path(row: &VolumeRow, path: &[UsageKey], files: Option<&PartitionFileList>) -> Vec<UsageItem> {
     let usage = &row.facts.usage;
     // A partition dir on another file system uses no space on this one.
     let logs_with = |kind: UsageKind| {
@@ -168,7 +166,7 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
             let entries = usage.foreign.iter().map(|foreign| {
                 let note = "Kafka does not start with this directory in a log dir. Move it out.";
                 let note = foreign.stops_startup.then(|| note.to_owned());
-                UsageItem { usage: foreign.usage, note, ..UsageItem::new(UsageKey::Entry(foreign.name.clone())) }
+                UsageItem { usage: foreign.usage, note, ..UsageItem::new(UsageKey::ForeignEntry(foreign.name.clone())) }
             });
             let logs = logs_with(kind).map(|log| UsageItem::of_log(&row.facts, log, kind));
             entries.chain(logs).collect()
@@ -187,10 +185,10 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
             .filter(|log| topic_of(log) == *topic)
             .map(|log| UsageItem::of_log(&row.facts, log, *kind))
             .collect(),
-        [UsageKey::Kind(kind), .., UsageKey::Log(name)] => {
-            let is_open = |of: &&FilesOfLog| of.dir == row.facts.dir && of.name == *name;
-            match files.filter(is_open).map(|of| &of.files) {
-                Some(Ok(files)) => of_files(files, *kind),
+        [UsageKey::Kind(kind), .., UsageKey::PartitionDir(name)] => {
+            let is_open = |listing: &&PartitionFileList| listing.log_dir == row.facts.dir && listing.dir_name == *name;
+            match files.filter(is_open).map(|listing| &listing.files) {
+                Some(Ok(files)) => sum_by_segment(files, *kind),
                 _ => Vec::new(),
             }
         }
@@ -198,8 +196,8 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
     }
 }
 
-/// Sums files by segment. A file that belongs to no segment gets its own entry.
-fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<UsageItem> {
+/// Sums the files of one kind. A file that belongs to no segment gets its own entry.
+fn sum_by_segment(files: &[FileUsage], kind: UsageKind) -> Vec<UsageItem> {
     let mut entries: BTreeMap<UsageKey, UsageItem> = BTreeMap::new();
     for file in files.iter().filter(|file| file.kind == kind) {
         let key = file.base_offset.map_or_else(|| UsageKey::File(file.name.clone()), UsageKey::Segment);
@@ -221,25 +219,20 @@ pub enum VolumeColumn {
     Name,
     State,
     Size,
-    /// The free bytes of the volume.
-    Free,
-    /// The used share of the volume.
-    Used,
+    FreeBytes,
+    UsedPercent,
     /// The allocated bytes of Kafka's files.
     Kafka,
-    /// The bytes of other files.
-    Foreign,
+    OtherFiles,
     /// Kafka's bytes compared with the mean of all log dirs.
     Imbalance,
-    /// The time until the volume is full.
-    FullIn,
+    TimeUntilFull,
     /// The allocated bytes, with indexes.
-    Bytes,
+    Allocated,
     /// The length of the `.log` files.
-    Length,
+    LogBytes,
     Files,
-    /// The time of the last write.
-    Written,
+    LastWrite,
 }
 
 impl SortKey for VolumeColumn {
@@ -248,90 +241,89 @@ impl SortKey for VolumeColumn {
             Self::Name => "NAME",
             Self::State => "STATE",
             Self::Size => "SIZE",
-            Self::Free => "FREE",
-            Self::Used => "USED",
+            Self::FreeBytes => "FREE",
+            Self::UsedPercent => "USED",
             Self::Kafka => "KAFKA",
-            Self::Foreign => "FOREIGN",
+            Self::OtherFiles => "FOREIGN",
             Self::Imbalance => "IMBALANCE",
-            Self::FullIn => "FULL IN",
-            Self::Bytes => "BYTES",
-            Self::Length => "LENGTH",
+            Self::TimeUntilFull => "FULL IN",
+            Self::Allocated => "BYTES",
+            Self::LogBytes => "LENGTH",
             Self::Files => "FILES",
-            Self::Written => "WRITTEN",
+            Self::LastWrite => "WRITTEN",
         }
     }
 
     fn descends(self) -> bool {
-        !matches!(self, Self::Name | Self::Free | Self::FullIn)
+        !matches!(self, Self::Name | Self::FreeBytes | Self::TimeUntilFull)
     }
 }
 
 impl VolumeColumn {
-    /// The columns of the table of log dirs.
-    pub(crate) const OF_DIRS: [Self; 9] = [
+    pub(crate) const LOG_DIR_COLUMNS: [Self; 9] = [
         Self::Name,
         Self::State,
         Self::Size,
-        Self::Free,
-        Self::Used,
+        Self::FreeBytes,
+        Self::UsedPercent,
         Self::Kafka,
-        Self::Foreign,
+        Self::OtherFiles,
         Self::Imbalance,
-        Self::FullIn,
+        Self::TimeUntilFull,
     ];
-    /// The columns of the contents of a log dir.
-    pub(crate) const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
+    pub(crate) const ITEM_COLUMNS: [Self; 5] =
+        [Self::Name, Self::Allocated, Self::LogBytes, Self::Files, Self::LastWrite];
 }
 
 /// The order of the log dirs, and that of the contents of a log dir.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct VolumeSorts {
-    pub(crate) of_dirs: Sort<VolumeColumn>,
-    pub(crate) of_items: Sort<VolumeColumn>,
+    pub(crate) log_dirs: Sort<VolumeColumn>,
+    pub(crate) items: Sort<VolumeColumn>,
 }
 
 impl Default for VolumeSorts {
     fn default() -> Self {
-        Self { of_dirs: Sort::by(VolumeColumn::Name), of_items: Sort::by(VolumeColumn::Bytes) }
+        Self { log_dirs: Sort::by(VolumeColumn::Name), items: Sort::by(VolumeColumn::Allocated) }
     }
 }
 
 impl Sort<VolumeColumn> {
     /// Sorts log dirs, each with its index in the configuration. Unknown values come last.
-    pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &Loads) {
+    pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &VolumeProjections) {
         let size = |row: &VolumeRow| row.facts.space.map(|space| space.total);
         let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
         let full_in = |row: &VolumeRow| {
-            let seconds = loads.of(row).filter(|pressure| pressure.is_served).and_then(Pressure::full_in);
+            let seconds = loads.pressure_of(row).filter(|pressure| pressure.is_served).and_then(Pressure::full_in);
             (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
         };
-        rows.order_by(|(first, a), (second, b)| {
+        rows.order_by(|(index_a, a), (index_b, b)| {
             let order = match self.column {
                 VolumeColumn::State => b.state.cmp(&a.state),
                 VolumeColumn::Size => size(b).cmp(&size(a)),
-                VolumeColumn::Free => free(a).cmp(&free(b)),
-                VolumeColumn::Used => used(b).cmp(&used(a)),
+                VolumeColumn::FreeBytes => free(a).cmp(&free(b)),
+                VolumeColumn::UsedPercent => used(b).cmp(&used(a)),
                 VolumeColumn::Kafka => b.kafka().cmp(&a.kafka()),
-                VolumeColumn::Foreign => b.foreign.cmp(&a.foreign),
+                VolumeColumn::OtherFiles => b.foreign.cmp(&a.foreign),
                 VolumeColumn::Imbalance => b.imbalance.cmp(&a.imbalance),
-                VolumeColumn::FullIn => full_in(a).cmp(&full_in(b)),
-                _ => first.cmp(second),
+                VolumeColumn::TimeUntilFull => full_in(a).cmp(&full_in(b)),
+                _ => index_a.cmp(index_b),
             };
-            self.direction.apply(order).then(first.cmp(second))
+            self.direction.apply(order).then(index_a.cmp(index_b))
         });
     }
 
-    pub(super) fn sort_entries(self, entries: &mut [UsageItem]) {
+    pub(super) fn sort_items(self, entries: &mut [UsageItem]) {
         entries.order_by(|a, b| {
             let order = match self.column {
-                VolumeColumn::Name => a.order(b),
-                VolumeColumn::Length => b.log_bytes.cmp(&a.log_bytes),
+                VolumeColumn::Name => a.cmp_by_name(b),
+                VolumeColumn::LogBytes => b.log_bytes.cmp(&a.log_bytes),
                 VolumeColumn::Files => b.usage.files.cmp(&a.usage.files),
-                VolumeColumn::Written => b.written_at.cmp(&a.written_at),
+                VolumeColumn::LastWrite => b.written_at.cmp(&a.written_at),
                 _ => b.usage.allocated.cmp(&a.usage.allocated),
             };
-            self.direction.apply(order).then_with(|| a.order(b))
+            self.direction.apply(order).then_with(|| a.cmp_by_name(b))
         });
     }
 }
@@ -355,11 +347,11 @@ mod tests {
             file("00000000000000000007.index", Some(7), false, 3),
             file("partition.metadata", None, false, 1),
         ];
-        let items = of_files(&files, UsageKind::Topics);
+        let items = sum_by_segment(&files, UsageKind::Topics);
         assert_eq!(items[0].log_bytes, 10);
         let sums: Vec<(String, u64, u64)> =
             items.iter().map(|item| (item.name(), item.usage.allocated, item.usage.files)).collect();
         assert_eq!(sums, [("00000000000000000007".to_owned(), 13, 2), ("partition.metadata".to_owned(), 1, 1)]);
-        assert!(of_files(&files, UsageKind::DeletedFiles).is_empty());
+        assert!(sum_by_segment(&files, UsageKind::DeletedFiles).is_empty());
     }
 }

@@ -10,13 +10,13 @@ pub(crate) mod usage;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use self::items::{FilesOfLog, UsageItem, UsageKey, VolumeColumn, VolumeSorts, entries_of};
-use self::load::Loads;
-use self::usage::{DirNotes, Samples, VolumeSums};
+use self::items::{PartitionFileList, UsageItem, UsageKey, VolumeColumn, VolumeSorts, items_at_path};
+use self::load::VolumeProjections;
+use self::usage::{DirNotes, UsageSamples, VolumeSums};
 use crate::dashboard::kit::{Filter, Sort, cursor};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::{Remedy, RemedyAction, RowName, outside_name};
-use crate::plan::volumes::{FileUsage, LogUsage, Past, VolumeFacts, VolumeReport, VolumeRow};
+use crate::plan::volumes::{FileUsage, LogUsage, RecentGrowth, VolumeFacts, VolumeReport, VolumeRow};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
@@ -26,13 +26,12 @@ const OTHER_FILES: UsageKey = UsageKey::Kind(UsageKind::Foreign);
 
 /// When the volumes are read and sampled next.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Polling {
+pub(crate) struct WalkSchedule {
     /// When the last walk was requested.
     pub(crate) walked_at: Option<Timestamp>,
     /// When the last sample arrived; `None` before the first walk and while a sample is under way.
     pub(crate) sampled_at: Option<Timestamp>,
-    /// How long the last walk took, in ms.
-    pub(crate) walk_ms: i64,
+    pub(crate) last_walk_ms: i64,
     /// Whether another walk must follow the current one, because files changed after it began.
     pub(crate) is_walk_queued: bool,
 }
@@ -51,75 +50,70 @@ enum Outdated {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct VolumesView {
     /// The log dir that is open; `None` shows all log dirs.
-    pub open: Option<PathBuf>,
+    pub open_dir: Option<PathBuf>,
     /// The path from the open log dir to the rows on screen.
-    pub path: Vec<UsageKey>,
+    pub drill_path: Vec<UsageKey>,
     pub(super) sorts: VolumeSorts,
     pub filter: Filter,
-    /// Whether a walk is under way.
-    pub is_reading: bool,
-    /// Why the last walk failed.
-    pub error: Option<String>,
+    pub is_walking: bool,
+    pub walk_error: Option<String>,
     /// The files of the open partition, once they are listed.
-    pub files: Option<FilesOfLog>,
+    pub partition_files: Option<PartitionFileList>,
     /// The entries of each directory outside the log dirs that was opened.
-    pub(crate) outside: BTreeMap<String, Result<Vec<FileUsage>, String>>,
-    pub(crate) polling: Polling,
-    pub(crate) samples: Samples,
-    pub(crate) loads: Loads,
+    pub(crate) outside_listings: BTreeMap<String, Result<Vec<FileUsage>, String>>,
+    pub(crate) schedule: WalkSchedule,
+    pub(crate) samples: UsageSamples,
+    pub(crate) projections: VolumeProjections,
     /// The growth of each volume over the last day, estimated from its segments. It is `None` in a replay.
-    pub(crate) past: Option<Vec<Past>>,
+    pub(crate) past_growth: Option<Vec<RecentGrowth>>,
     /// The used bytes of the volume of each log dir when its files were counted.
-    pub(crate) counted: BTreeMap<PathBuf, u64>,
+    pub(crate) used_at_walk: BTreeMap<PathBuf, u64>,
     /// The bytes of stale files in each log dir that are proved safe to delete.
-    pub(crate) reclaimable: BTreeMap<PathBuf, u64>,
-    /// Whether samples keep the count of the files current.
+    pub(crate) reclaimable_by_dir: BTreeMap<PathBuf, u64>,
+    /// Whether samples of the file sizes keep the counts of the last walk current.
     pub(crate) is_sampled: bool,
-    dir_selected: Option<PathBuf>,
-    selected: Option<UsageKey>,
+    selected_dir: Option<PathBuf>,
+    selected_key: Option<UsageKey>,
     /// The marked items with their allocated bytes.
     marks: BTreeMap<MarkedItem, u64>,
     /// The log dirs on screen, as indexes into the report.
-    pub(super) dirs: Vec<usize>,
+    pub(super) dir_order: Vec<usize>,
     items: Vec<UsageItem>,
-    /// The allocated bytes of all items together.
-    pub(super) items_total: u64,
+    pub(super) total_allocated: u64,
     /// The file systems, in the order of the configuration.
     pub(super) volumes: Vec<VolumeSums>,
-    /// The notes on each row of the report.
-    pub(super) notes: Vec<DirNotes>,
+    pub(super) dir_notes: Vec<DirNotes>,
     outdated: Outdated,
 }
 
 impl VolumesView {
-    /// The files are counted again once the usage has changed by 1/N of the volume, because only a walk shows whose they are.
-    pub(crate) const RECOUNT_SHARE: u64 = 100;
+    /// A walk is due once the usage has changed by 1/N of the volume, because only a walk shows whose files changed.
+    pub(crate) const RECOUNT_DIVISOR: u64 = 100;
 
-    /// Makes the next refresh rebuild the rows.
-    pub(crate) fn touch(&mut self) {
+    pub(crate) fn invalidate(&mut self) {
         self.outdated = Outdated::Everything;
     }
 
-    /// Makes the next refresh update the space and the histories.
-    pub(crate) fn touch_space(&mut self) {
+    /// Makes the next refresh update only the space and the histories.
+    pub(crate) fn invalidate_space(&mut self) {
         self.outdated = self.outdated.max(Outdated::Space);
     }
 
-    /// Lowers `reclaimable` to the stale files that still exist after a sample, because Kafka may have deleted some.
+    /// Lowers `reclaimable_by_dir` to the stale files that exist after a sample, because Kafka may have deleted some.
     pub(crate) fn on_sampled(&mut self, report: &VolumeReport) {
         for row in &report.rows {
-            if let Some(proved) = self.reclaimable.get_mut(&row.facts.dir) {
+            if let Some(proved) = self.reclaimable_by_dir.get_mut(&row.facts.dir) {
                 *proved = (row.leftovers().allocated + row.kinds.of(UsageKind::IndexCache).allocated).min(*proved);
             }
         }
         self.is_sampled = true;
-        self.touch();
+        self.invalidate();
     }
 
-    /// Copies the bytes recently written to each partition from `past` into `facts`.
-    pub(crate) fn add_writes(&self, facts: &mut VolumeFacts) {
-        if let Some(past) = &self.past {
-            Past::add_writes(past, facts);
+    /// Copies the bytes recently written to each partition from `past_growth` into `facts`.
+    pub(crate) fn copy_recent_writes(&self, facts: &mut VolumeFacts) {
+        if let Some(past) = &self.past_growth {
+            RecentGrowth::add_writes(past, facts);
         }
     }
 
@@ -129,31 +123,30 @@ impl VolumesView {
 
     /// Returns the file system of the log dir at `row` of the report.
     pub(crate) fn volume_of(&self, row: usize) -> Option<&VolumeSums> {
-        self.volumes.iter().find(|volume| volume.rows.contains(&row))
+        self.volumes.iter().find(|volume| volume.dir_indexes.contains(&row))
     }
 
     /// Returns the bytes that are proved safe to delete in `rows`, or `None` unless all of them were checked.
-    pub(crate) fn reclaimable<'a>(&self, rows: impl Iterator<Item = &'a VolumeRow>) -> Option<u64> {
-        rows.map(|row| self.reclaimable.get(&row.facts.dir)).sum()
+    pub(crate) fn reclaimable_in<'a>(&self, rows: impl Iterator<Item = &'a VolumeRow>) -> Option<u64> {
+        rows.map(|row| self.reclaimable_by_dir.get(&row.facts.dir)).sum()
     }
 
     pub fn sort(&self) -> Sort<VolumeColumn> {
-        if self.open.is_some() { self.sorts.of_items } else { self.sorts.of_dirs }
+        if self.open_dir.is_some() { self.sorts.items } else { self.sorts.log_dirs }
     }
 
     pub(crate) fn sort_mut(&mut self) -> &mut Sort<VolumeColumn> {
-        if self.open.is_some() { &mut self.sorts.of_items } else { &mut self.sorts.of_dirs }
+        if self.open_dir.is_some() { &mut self.sorts.items } else { &mut self.sorts.log_dirs }
     }
 
-    /// Returns the columns that the rows on screen can be sorted by.
     pub(crate) fn columns(&self) -> &'static [VolumeColumn] {
-        if self.open.is_some() { &VolumeColumn::OF_ITEMS } else { &VolumeColumn::OF_DIRS }
+        if self.open_dir.is_some() { &VolumeColumn::ITEM_COLUMNS } else { &VolumeColumn::LOG_DIR_COLUMNS }
     }
 
     /// Sorts by the column that is `step` places to the right.
-    pub(crate) fn sort_beside(&mut self, step: isize) {
-        *self.sort_mut() = self.sort().beside(self.columns(), step);
-        self.touch();
+    pub(crate) fn sort_by_neighbor(&mut self, step: isize) {
+        *self.sort_mut() = self.sort().by_neighbor(self.columns(), step);
+        self.invalidate();
     }
 
     /// Rebuilds the rows and sums that are outdated.
@@ -163,50 +156,51 @@ impl VolumesView {
             return;
         }
         let Some(VolumesFacts { report, .. }) = facts else {
-            self.dirs.clear();
+            self.dir_order.clear();
             self.items.clear();
             self.volumes.clear();
             return;
         };
         if outdated == Outdated::Everything {
-            self.volumes = VolumeSums::all(report);
+            self.volumes = VolumeSums::of_each_volume(report);
             self.refresh_items(report);
         }
         for volume in &mut self.volumes {
-            volume.update(report, &self.samples, self.past.as_deref().unwrap_or_default());
-            let counted = volume.dirs(report).find_map(|row| self.counted.get(&row.facts.dir));
-            volume.has_shrunk = !self.is_sampled
-                && volume.space.zip(counted).is_some_and(|(space, counted)| {
-                    counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
-                });
+            volume.update_space_and_history(report, &self.samples, self.past_growth.as_deref().unwrap_or_default());
+            let used_at_walk = volume.dirs(report).find_map(|row| self.used_at_walk.get(&row.facts.dir));
+            let has_lost_much = volume.space.zip(used_at_walk).is_some_and(|(space, used_at_walk)| {
+                used_at_walk.saturating_sub(space.used()) > space.total / Self::RECOUNT_DIVISOR
+            });
+            // Without samples, only the next walk shows which files were deleted. Until then, the bar has no parts.
+            volume.has_shrunk = has_lost_much && !self.is_sampled;
         }
-        self.notes = report.rows.iter().map(|row| DirNotes::of(report, row)).collect();
-        self.dirs = self.sorted_dirs(report);
+        self.dir_notes = report.rows.iter().map(|row| DirNotes::collect(report, row)).collect();
+        self.dir_order = self.sorted_dirs(report);
     }
 
     fn sorted_dirs(&self, report: &VolumeReport) -> Vec<usize> {
-        let passes = |(_, row): &(usize, &VolumeRow)| {
+        let matches_filter = |(_, row): &(usize, &VolumeRow)| {
             let dir = row.facts.dir.to_string_lossy();
             let texts = [dir.as_ref(), row.state.label()];
-            self.open.is_some() || self.filter.lets_pass(texts.into_iter())
+            self.open_dir.is_some() || self.filter.accepts(texts.into_iter())
         };
-        let mut rows: Vec<_> = report.rows.iter().enumerate().filter(passes).collect();
-        self.sorts.of_dirs.sort_dirs(&mut rows, &self.loads);
+        let mut rows: Vec<_> = report.rows.iter().enumerate().filter(matches_filter).collect();
+        self.sorts.log_dirs.sort_dirs(&mut rows, &self.projections);
         rows.into_iter().map(|(index, _)| index).collect()
     }
 
     fn refresh_items(&mut self, report: &VolumeReport) {
         let mut entries = Vec::new();
-        if let Some(row) = self.open.as_ref().and_then(|open| row_of(report, open)) {
-            entries = entries_of(row, &self.path, self.files.as_ref());
-            self.add_outside(report, row, &mut entries);
+        if let Some(row) = self.open_dir.as_ref().and_then(|open| report_row_of(report, open)) {
+            entries = items_at_path(row, &self.drill_path, self.partition_files.as_ref());
+            self.add_rest_of_volume(report, row, &mut entries);
         }
-        entries.retain(|entry| self.filter.lets_pass(std::iter::once(&*entry.name())));
-        self.sorts.of_items.sort_entries(&mut entries);
+        entries.retain(|entry| self.filter.accepts(std::iter::once(&*entry.name())));
+        self.sorts.items.sort_items(&mut entries);
         self.items = entries;
-        self.items_total = self.items.iter().map(|item| item.usage.allocated).sum();
+        self.total_allocated = self.items.iter().map(|item| item.usage.allocated).sum();
         for item in &self.items {
-            let mark = self.mark_of(item);
+            let mark = self.mark_for(item);
             if let Some(bytes) = mark.and_then(|mark| self.marks.get_mut(&mark)) {
                 *bytes = item.usage.allocated;
             }
@@ -216,137 +210,138 @@ impl VolumesView {
     /// Returns the position of the cursor among the log dirs on screen.
     pub(crate) fn dir_cursor(&self, report: &VolumeReport) -> Option<usize> {
         let is_selected =
-            |index: &usize| report.rows.get(*index).map(|row| &row.facts.dir) == self.dir_selected.as_ref();
-        cursor::place_of(&self.dirs, is_selected)
+            |index: &usize| report.rows.get(*index).map(|row| &row.facts.dir) == self.selected_dir.as_ref();
+        cursor::selected_index(&self.dir_order, is_selected)
     }
 
     /// Returns the log dir that is open, or else the one under the cursor.
-    pub fn dir<'a>(&self, report: &'a VolumeReport) -> Option<&'a VolumeRow> {
-        report.rows.get(self.dir_index(report)?)
+    pub fn current_dir<'a>(&self, report: &'a VolumeReport) -> Option<&'a VolumeRow> {
+        report.rows.get(self.current_dir_index(report)?)
     }
 
-    /// Returns the index of [`Self::dir`] in the report.
-    pub(crate) fn dir_index(&self, report: &VolumeReport) -> Option<usize> {
-        match &self.open {
+    pub(crate) fn current_dir_index(&self, report: &VolumeReport) -> Option<usize> {
+        match &self.open_dir {
             Some(open) => report.rows.iter().position(|row| row.facts.dir == *open),
-            None => self.dirs.get(self.dir_cursor(report)?).copied(),
+            None => self.dir_order.get(self.dir_cursor(report)?).copied(),
         }
     }
 
     pub(crate) fn select_dir(&mut self, dir: &Path) {
-        self.dir_selected = Some(dir.to_owned());
+        self.selected_dir = Some(dir.to_owned());
     }
 
     /// Returns whether the cursor was put on a log dir, and is not just on the first one.
     pub(crate) fn has_selection(&self) -> bool {
-        self.dir_selected.is_some()
+        self.selected_dir.is_some()
     }
 
     /// Returns the position of the cursor among the items. It is on the first item until it is moved.
     pub(crate) fn item_cursor(&self) -> Option<usize> {
-        cursor::place_of(&self.items, |item| Some(&item.key) == self.selected.as_ref())
+        cursor::selected_index(&self.items, |item| Some(&item.key) == self.selected_key.as_ref())
     }
 
     pub(crate) fn selected_item(&self) -> Option<&UsageItem> {
         self.items.get(self.item_cursor()?)
     }
 
-    /// Moves the cursor by `rows`, and stops at both ends.
     pub(crate) fn move_by(&mut self, report: &VolumeReport, rows: isize) {
-        if self.open.is_some() {
+        if self.open_dir.is_some() {
             let item = cursor::moved_row(&self.items, self.item_cursor(), rows);
-            self.selected = item.map(|item| item.key.clone());
+            self.selected_key = item.map(|item| item.key.clone());
         } else {
-            let index = cursor::moved_row(&self.dirs, self.dir_cursor(report), rows);
+            let index = cursor::moved_row(&self.dir_order, self.dir_cursor(report), rows);
             let row = index.and_then(|index| report.rows.get(*index));
-            self.dir_selected = row.map(|row| row.facts.dir.clone());
+            self.selected_dir = row.map(|row| row.facts.dir.clone());
         }
     }
 
-    /// Opens the row under the cursor. If that is a directory to list, returns the log dir and its name or absolute path.
+    /// Opens the row under the cursor. If the caller must list its files, returns the log dir with the name of the
+    /// partition dir, or with the absolute path of a directory outside.
     pub fn enter(&mut self, report: &VolumeReport) -> Option<(PathBuf, String)> {
-        let row = self.dir(report)?;
+        let row = self.current_dir(report)?;
         let dir = row.facts.dir.clone();
-        if self.open.is_none() {
-            self.dir_selected = Some(dir.clone());
-            self.open = Some(dir);
-            self.step_in(None);
+        if self.open_dir.is_none() {
+            self.selected_dir = Some(dir.clone());
+            self.open_dir = Some(dir);
+            self.descend(None);
             return None;
         }
         let key = self.selected_item()?.key.clone();
         if !key.can_open() {
             return None;
         }
-        self.step_in(Some(key));
+        self.descend(Some(key));
         // A topic with one partition offers no choice.
-        if matches!(self.path.last(), Some(UsageKey::Topic(_)))
-            && let [only] = entries_of(row, &self.path, None).as_slice()
+        if matches!(self.drill_path.last(), Some(UsageKey::Topic(_)))
+            && let [only] = items_at_path(row, &self.drill_path, None).as_slice()
         {
-            self.path.push(only.key.clone());
+            self.drill_path.push(only.key.clone());
         }
-        match self.path.last() {
-            Some(UsageKey::Log(name)) => Some((dir, name.clone())),
+        match self.drill_path.last() {
+            Some(UsageKey::PartitionDir(name)) => Some((dir, name.clone())),
             _ => Some((dir, self.outside_dir(row)?)),
         }
     }
 
     /// Selects the log dir with this path, or else the topic with this name. The selected log dir is searched first.
     pub(crate) fn select_named(&mut self, report: &VolumeReport, name: &str) {
-        let mut rows = self.dir(report).into_iter().chain(&report.rows);
+        let mut rows = self.current_dir(report).into_iter().chain(&report.rows);
         let found = rows.find_map(|row| {
             let mut logs = row.facts.usage.logs.iter();
             let log = logs.find(|log| !log.kind.is_leftover() && log.topic().as_deref() == Some(name));
             (log.is_some() || row.facts.dir == Path::new(name)).then_some((&row.facts.dir, log))
         });
-        if let Some((dir, log)) = found {
-            self.dir_selected = Some(dir.clone());
-            self.open = log.map(|_| dir.clone());
-            self.path.clear();
-            self.step_in(log.map(|log| UsageKey::Kind(log.kind)));
-            self.selected = log.map(|_| UsageKey::Topic(name.to_owned()));
+        if let Some((dir, topic_log)) = found {
+            self.selected_dir = Some(dir.clone());
+            self.open_dir = topic_log.map(|_| dir.clone());
+            self.drill_path.clear();
+            self.descend(topic_log.map(|topic_log| UsageKey::Kind(topic_log.kind)));
+            self.selected_key = topic_log.map(|_| UsageKey::Topic(name.to_owned()));
         }
     }
 
-    fn step_in(&mut self, key: Option<UsageKey>) {
-        self.path.extend(key);
-        self.selected = None;
-        self.files = None;
+    /// Goes down one level, with the cursor on the first row. `None` is the top level of the open log dir.
+    fn descend(&mut self, key: Option<UsageKey>) {
+        self.drill_path.extend(key);
+        self.selected_key = None;
+        self.partition_files = None;
         self.filter = Filter::default();
-        self.touch();
+        self.invalidate();
     }
 
     /// Clears the filter, or else goes up one level. Returns `false` at the top level.
     pub(crate) fn back(&mut self, report: Option<&VolumeReport>) -> bool {
         if self.filter.clear() {
-            self.touch();
+            self.invalidate();
             return true;
         }
-        if let Some(mut left) = self.path.pop() {
-            if let (UsageKey::Log(_), Some(UsageKey::Topic(_))) = (&left, self.path.last())
-                && let Some(row) = report.and_then(|report| self.dir(report))
-                && entries_of(row, &self.path, None).len() == 1
-                && let Some(topic) = self.path.pop()
+        if let Some(mut closed) = self.drill_path.pop() {
+            // `enter` passes through a topic with one partition, so going back does too.
+            if let (UsageKey::PartitionDir(_), Some(UsageKey::Topic(_))) = (&closed, self.drill_path.last())
+                && let Some(row) = report.and_then(|report| self.current_dir(report))
+                && items_at_path(row, &self.drill_path, None).len() == 1
+                && let Some(topic) = self.drill_path.pop()
             {
-                left = topic;
+                closed = topic;
             }
-            self.selected = Some(left);
-            self.files = None;
-        } else if self.open.take().is_none() {
+            self.selected_key = Some(closed);
+            self.partition_files = None;
+        } else if self.open_dir.take().is_none() {
             return false;
         }
-        self.touch();
+        self.invalidate();
         true
     }
 
-    fn mark_of(&self, item: &UsageItem) -> Option<MarkedItem> {
-        let path = self.path.iter().chain([&item.key]).cloned().collect();
-        Some(MarkedItem { log_dir: self.open.clone()?, path })
+    fn mark_for(&self, item: &UsageItem) -> Option<MarkedItem> {
+        let path = self.drill_path.iter().chain([&item.key]).cloned().collect();
+        Some(MarkedItem { log_dir: self.open_dir.clone()?, path })
     }
 
     /// Marks or unmarks the item under the cursor, and moves to the next one.
     pub(crate) fn toggle_mark(&mut self, report: &VolumeReport) {
         let Some(item) = self.selected_item() else { return };
-        let Some(mark) = self.mark_of(item) else { return };
+        let Some(mark) = self.mark_for(item) else { return };
         let bytes = item.usage.allocated;
         if self.marks.remove(&mark).is_none() {
             // A mark covers everything inside it.
@@ -356,24 +351,23 @@ impl VolumesView {
         self.move_by(report, 1);
     }
 
-    fn has_mark_over(&self, dir: &Path, path: &[UsageKey]) -> bool {
+    fn is_inside_mark(&self, dir: &Path, path: &[UsageKey]) -> bool {
         self.marks.keys().any(|mark| mark.contains(dir, path))
     }
 
     /// Returns whether an item on screen is marked, or is inside something that is marked.
     pub(crate) fn is_marked(&self, item: &UsageItem) -> bool {
-        self.mark_of(item).is_some_and(|mark| self.has_mark_over(&mark.log_dir, &mark.path))
+        self.mark_for(item).is_some_and(|mark| self.is_inside_mark(&mark.log_dir, &mark.path))
     }
 
-    /// Returns the marks in the log dirs that `is_wanted` accepts.
-    pub(crate) fn marks_in(&self, is_wanted: impl Fn(&Path) -> bool) -> Vec<MarkedItem> {
-        self.marks.keys().filter(|mark| is_wanted(&mark.log_dir)).cloned().collect()
+    pub(crate) fn marks_in(&self, accepts_dir: impl Fn(&Path) -> bool) -> Vec<MarkedItem> {
+        self.marks.keys().filter(|mark| accepts_dir(&mark.log_dir)).cloned().collect()
     }
 
     /// Returns the topic under the cursor, unless the cursor is on one of its partitions.
     pub(crate) fn selected_topic(&self) -> Option<&str> {
         match &self.selected_item()?.key {
-            UsageKey::Topic(topic) if self.path == [UsageKey::Kind(UsageKind::Topics)] => Some(topic),
+            UsageKey::Topic(topic) if self.drill_path == [UsageKey::Kind(UsageKind::Topics)] => Some(topic),
             _ => None,
         }
     }
@@ -381,18 +375,18 @@ impl VolumesView {
     /// Forgets the marks and the listings of other files, which an applied plan outdates.
     pub(crate) fn on_plan_applied(&mut self) {
         self.marks.clear();
-        self.outside.clear();
-        if self.path.first() == Some(&OTHER_FILES) {
-            self.path.clear();
+        self.outside_listings.clear();
+        if self.drill_path.first() == Some(&OTHER_FILES) {
+            self.drill_path.clear();
         }
-        self.touch();
+        self.invalidate();
     }
 
-    /// Returns the number of marks and their allocated bytes.
-    pub fn marked(&self) -> (u64, u64) {
+    /// Returns the number of marks and their allocated bytes. A mark inside another one adds no bytes.
+    pub fn mark_count_and_bytes(&self) -> (u64, u64) {
         let outermost = self.marks.iter().filter(|(mark, _)| {
             let parent = mark.path.split_last().map_or_default(|(_, parent)| parent);
-            !self.has_mark_over(&mark.log_dir, parent)
+            !self.is_inside_mark(&mark.log_dir, parent)
         });
         let bytes = outermost.map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
         (self.marks.len() as u64, bytes)
@@ -400,50 +394,50 @@ impl VolumesView {
 
     /// Returns the directory outside the log dirs whose entries are on screen.
     pub(crate) fn outside_dir(&self, row: &VolumeRow) -> Option<String> {
-        match self.path.as_slice() {
+        match self.drill_path.as_slice() {
             [UsageKey::Kind(UsageKind::Foreign)] => row.facts.mount_point.as_deref().map(outside_name),
-            [.., UsageKey::Entry(dir)] => Some(dir.clone()),
+            [.., UsageKey::ForeignEntry(dir)] => Some(dir.clone()),
             _ => None,
         }
     }
 
     /// Adds the rest of the volume to the `entries` of the log dir, so that they add up to the used space.
-    fn add_outside(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<UsageItem>) {
+    fn add_rest_of_volume(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<UsageItem>) {
         let other_bytes = row.foreign.unwrap_or(0);
-        if self.path.is_empty() {
+        if self.drill_path.is_empty() {
             if other_bytes > 0 && entries.iter().all(|entry| entry.key != OTHER_FILES) {
                 entries.push(UsageItem::new(OTHER_FILES));
             }
             for entry in entries.iter_mut().filter(|entry| entry.key == OTHER_FILES) {
                 entry.usage.allocated = entry.usage.allocated.max(other_bytes);
             }
-            entries.extend(other_log_dirs(report, row));
+            entries.extend(other_log_dirs_entry(report, row));
         }
         let Some(dir) = self.outside_dir(row) else {
             return;
         };
-        let listed = self.outside.get(&dir);
-        for file in listed.into_iter().flatten().flatten() {
-            let key = UsageKey::Entry(file.name.clone());
+        let listing = self.outside_listings.get(&dir);
+        for file in listing.into_iter().flatten().flatten() {
+            let key = UsageKey::ForeignEntry(file.name.clone());
             entries.push(UsageItem { usage: file.usage, written_at: Some(file.written_at), ..UsageItem::new(key) });
         }
-        let counted = entries.iter().map(|entry| entry.usage.allocated).sum();
-        let rest = if self.path.len() == 1 { other_bytes.saturating_sub(counted) } else { 0 };
-        let (name, note) = match listed {
+        let listed_bytes = entries.iter().map(|entry| entry.usage.allocated).sum();
+        let unlisted_bytes = if self.drill_path.len() == 1 { other_bytes.saturating_sub(listed_bytes) } else { 0 };
+        let (name, note) = match listing {
             None => ("(counting)", format!("Counting the files in {dir}")),
             Some(Err(cause)) => ("(not listed)", format!("Cannot list {dir}: {cause}")),
-            Some(Ok(_)) if rest == 0 => return,
+            Some(Ok(_)) if unlisted_bytes == 0 => return,
             Some(Ok(_)) => (
                 "(not listed)",
                 "Deleted files that are still open, snapshots, unreadable directories, or the file system's tables."
                     .to_owned(),
             ),
         };
-        entries.push(bytes_only_entry(name, rest, note));
+        entries.push(bytes_only_entry(name, unlisted_bytes, note));
     }
 }
 
-pub(crate) fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
+pub(crate) fn report_row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
     report.rows.iter().find(|row| row.facts.dir == dir)
 }
 
@@ -455,7 +449,6 @@ pub(crate) struct MarkedItem {
 }
 
 impl MarkedItem {
-    /// Returns the topic that the item is, or is a part of.
     pub(crate) fn topic(&self) -> Option<&str> {
         match self.path.as_slice() {
             [UsageKey::Kind(UsageKind::Topics | UsageKind::Internal), UsageKey::Topic(topic), ..] => Some(topic),
@@ -463,7 +456,6 @@ impl MarkedItem {
         }
     }
 
-    /// Checks whether the item contains the one at `path` in `log_dir`.
     pub(crate) fn contains(&self, log_dir: &Path, path: &[UsageKey]) -> bool {
         self.log_dir == log_dir && path.starts_with(&self.path)
     }
@@ -471,19 +463,19 @@ impl MarkedItem {
     /// Checks whether the item contains all files that `remedy`, one way to free space, deletes. Only backups and files
     /// that are not Kafka's can match. `real_dir` is the log dir with its symbolic links resolved.
     pub(crate) fn contains_remedy(&self, remedy: &Remedy, real_dir: &Path) -> bool {
+        // `path` names the entry that shows the files. The rotated logs of a directory outside share one entry.
         let path = match &remedy.action {
             RemedyAction::Backup { dir, .. } => dir.clone(),
             RemedyAction::Files { dir, names, .. } => match names.as_slice() {
-                [name] if matches!(remedy.name(), Some(RowName::File(_))) || dir == real_dir => dir.join(name),
+                [name] if matches!(remedy.row_name(), Some(RowName::File(_))) || dir == real_dir => dir.join(name),
                 _ => dir.join(ROTATED_LOGS),
             },
             _ => return false,
         };
         match self.path.last() {
-            Some(UsageKey::Entry(name)) => {
+            Some(UsageKey::ForeignEntry(name)) => {
                 let marked = real_dir.join(name);
-                // A marked parent of the log dir does not cover the log dir's own files, as its row does not count
-                // them.
+                // A marked parent of the log dir does not cover the files in the log dir: its row leaves them out.
                 path.starts_with(&marked) && path.starts_with(real_dir) == marked.starts_with(real_dir)
             }
             last => last == Some(&OTHER_FILES),
@@ -491,13 +483,12 @@ impl MarkedItem {
     }
 }
 
-/// Returns the path to the files of one kind in a partition dir.
-pub(crate) fn path_of_dir(kind: UsageKind, dir_name: &str) -> Vec<UsageKey> {
+pub(crate) fn drill_path_to_partition(kind: UsageKind, dir_name: &str) -> Vec<UsageKey> {
     let topic = LogUsage::topic_of_dir(dir_name).unwrap_or_else(|| dir_name.to_owned());
-    vec![UsageKey::Kind(kind), UsageKey::Topic(topic), UsageKey::Log(dir_name.to_owned())]
+    vec![UsageKey::Kind(kind), UsageKey::Topic(topic), UsageKey::PartitionDir(dir_name.to_owned())]
 }
 
-fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<UsageItem> {
+fn other_log_dirs_entry(report: &VolumeReport, row: &VolumeRow) -> Option<UsageItem> {
     let volume = row.facts.volume.as_ref()?;
     let is_other = |other: &&VolumeRow| other.facts.volume.as_ref() == Some(volume) && other.facts.dir != row.facts.dir;
     let others = report.rows.iter().filter(is_other);
@@ -506,7 +497,6 @@ fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<UsageItem> {
     Some(bytes_only_entry("(other log dirs)", bytes, note.to_owned()))
 }
 
-/// Returns an entry that only accounts for bytes.
 fn bytes_only_entry(name: &str, bytes: u64, note: String) -> UsageItem {
     let usage = Usage { allocated: bytes, ..Usage::default() };
     UsageItem { usage, note: Some(note), ..UsageItem::new(UsageKey::File(name.to_owned())) }
@@ -590,7 +580,7 @@ mod tests {
         view.move_by(report, 1);
         view.enter(report);
         assert_eq!(names(&mut view, &facts), ["a-10", "a-9", "a-0"]);
-        view.sort_beside(-1);
+        view.sort_by_neighbor(-1);
         assert_eq!(names(&mut view, &facts), ["a-0", "a-9", "a-10"]);
         view.move_by(report, 2);
         let wanted = view.enter(report);
@@ -614,7 +604,7 @@ mod tests {
             view.refresh(Some(&facts));
         }
         assert_eq!(view.enter(report).unwrap().1, "b-0");
-        assert_eq!(view.path.len(), 3);
+        assert_eq!(view.drill_path.len(), 3);
         view.back(Some(report));
         assert_eq!(names(&mut view, &facts), ["b", "a"]);
     }
@@ -633,11 +623,11 @@ mod tests {
         view.enter(report);
         view.refresh(Some(&facts));
         view.toggle_mark(report);
-        assert_eq!(view.marked(), (1, 300));
+        assert_eq!(view.mark_count_and_bytes(), (1, 300));
         view.back(Some(report));
         view.refresh(Some(&facts));
         view.toggle_mark(report);
-        assert_eq!(view.marked(), (1, 600));
+        assert_eq!(view.mark_count_and_bytes(), (1, 600));
         view.enter(report);
         view.refresh(Some(&facts));
         assert!(view.items().iter().all(|item| view.is_marked(item)));

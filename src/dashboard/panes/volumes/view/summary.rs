@@ -10,12 +10,12 @@ use ratatui::widgets::{Paragraph, Widget as _};
 use super::parts;
 use crate::check::verdict::Urgency;
 use crate::dashboard::kit::view::canvas::width;
-use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
+use crate::dashboard::kit::view::drawn::{ClickTarget, mark_clickable};
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Prose, Theme, cells};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::usage::VolumeSums;
-use crate::dashboard::screen::pane::{Height, Summary};
+use crate::dashboard::screen::pane::{Summary, SummaryHeight};
 use crate::dashboard::state::State;
 use crate::plan::volumes::VolumeOutlook;
 use crate::present::text;
@@ -23,11 +23,11 @@ use crate::present::volumes::{VolumesFacts, outlook_text};
 use crate::terms::Order;
 
 /// The rows that the largest topics and the chart ask for.
-const PICTURE_HEIGHT: u16 = 12;
-/// From this width on there is a chart.
+const DETAIL_HEIGHT: u16 = 12;
 const CHART_WIDTH: u16 = 84;
-
-/// With this many rows besides the bars and their trends, every part is shown.
+/// From this pane height on, a single volume has a chart in place of its *trend*, the sparkline under its bar.
+const CHART_HEIGHT: u16 = parts::MIN_CHART_HEIGHT + 7;
+/// With this many rows besides the bars and their trends, the legend of a single volume also shows sizes.
 const SPACIOUS_ROWS: usize = 10;
 
 pub(crate) struct VolumesSummary;
@@ -37,82 +37,80 @@ impl Summary for VolumesSummary {
         parts::headline(state, theme)
     }
 
-    fn height(&self, state: &State, width: u16) -> Height {
+    fn height(&self, state: &State, width: u16) -> SummaryHeight {
         let volumes = &state.view.volumes.volumes;
         let count = cells(volumes.len());
-        let rows = volumes.iter().map(parts::largest_height).max();
-        let pictures = match rows {
-            None => return Height::new(2, 2),
-            Some(_) if width >= CHART_WIDTH => PICTURE_HEIGHT,
-            Some(rows) => rows.min(PICTURE_HEIGHT),
+        let Some(topic_rows) = volumes.iter().map(parts::largest_topics_height).max() else {
+            return SummaryHeight::new(2, 2);
         };
-        Height::new(count.clamp(2, 3), count.saturating_mul(2).saturating_add(pictures).saturating_add(4))
+        let detail = if width >= CHART_WIDTH { DETAIL_HEIGHT } else { topic_rows.min(DETAIL_HEIGHT) };
+        // Each volume has two rows: its bar and its trend. Four more are for the legend and the title of the detail.
+        SummaryHeight::new(count.clamp(2, 3), count.saturating_mul(2).saturating_add(detail).saturating_add(4))
     }
 
     fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let facts = state.shown().volumes.as_deref();
+        let facts = state.world_on_screen().volumes.as_deref();
         let Some(facts) = facts.filter(|facts| !facts.report.rows.is_empty()) else {
             parts::empty_text(state, theme).render(area, buf);
             return;
         };
-        Content { state, facts, theme, width: area.width }.render(area, buf);
+        VolumesOverview { state, facts, theme, width: area.width }.render(area, buf);
     }
 }
 
-struct Content<'a> {
+struct VolumesOverview<'a> {
     state: &'a State,
     facts: &'a VolumesFacts,
     theme: &'a Theme,
     width: u16,
 }
 
-impl Content<'_> {
+impl VolumesOverview<'_> {
     fn render(&self, area: Rect, buf: &mut Buffer) {
         let view = &self.state.view.volumes;
         let mut volumes: Vec<&VolumeSums> = view.volumes.iter().collect();
-        let Some(&worst) = volumes.iter().min_by_key(|volume| Reverse(self.need(volume))) else {
+        let Some(&worst) = volumes.iter().min_by_key(|volume| Reverse(self.urgency_key(volume))) else {
             return;
         };
-        let mut left = usize::from(area.height);
-        let hidden = self.hide_healthiest(&mut volumes, left);
-        left = left.saturating_sub(volumes.len() + hidden.len());
+        let mut free_rows = usize::from(area.height);
+        let hidden_line = self.hide_healthiest(&mut volumes, free_rows);
+        free_rows = free_rows.saturating_sub(volumes.len() + hidden_line.len());
         // Each part is shown whole or not at all, in this order of importance.
-        let mut take = |lines: Vec<Line<'static>>| match left.checked_sub(lines.len()) {
-            Some(rest) => {
-                left = rest;
-                lines
-            }
-            None => Vec::new(),
+        let mut take_if_fits = |lines: Vec<Line<'static>>| {
+            let Some(rest) = free_rows.checked_sub(lines.len()) else { return Vec::new() };
+            free_rows = rest;
+            lines
         };
-        let has_chart = self.width >= CHART_WIDTH && volumes.len() == 1 && area.height >= parts::MIN_CHART_HEIGHT + 7;
-        // A trend starts under its bar, unless that leaves too little of it.
-        let indent = Some(self.label_width(&volumes) + 1).filter(|indent| *indent <= self.width / 7);
-        let indent = indent.unwrap_or(0);
-        // The sizes give way to the largest topics.
+        let has_chart = self.width >= CHART_WIDTH && volumes.len() == 1 && area.height >= CHART_HEIGHT;
+        // A trend is indented to the start of its bar, unless that costs more than a seventh of the width.
+        let bar_start = self.label_width(&volumes) + 1;
+        let indent = if bar_start <= self.width / 7 { bar_start } else { 0 };
+        // Sizes make the legend longer, so a low pane omits them and keeps its rows for the largest topics.
         let is_spacious = usize::from(area.height) >= 2 * volumes.len() + SPACIOUS_ROWS;
-        let has_sizes = volumes.len() == 1 && is_spacious;
-        let legend = take(parts::legend(worst, has_sizes, self.width, self.theme));
+        let shows_sizes = volumes.len() == 1 && is_spacious;
+        let legend = take_if_fits(parts::usage_legend(worst, shows_sizes, self.width, self.theme));
         let trends =
-            if has_chart { Vec::new() } else { volumes.iter().map(|volume| self.trend(volume, indent)).collect() };
-        let mut trends = take(trends).into_iter();
+            if has_chart { Vec::new() } else { volumes.iter().map(|volume| self.trend_line(volume, indent)).collect() };
+        let mut trends = take_if_fits(trends).into_iter();
         let mut lines = Vec::new();
-        for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {
+        for (bar, volume) in self.bar_lines(&volumes).into_iter().zip(&volumes) {
             let first = volume.dirs(&self.facts.report).next();
             if let Some((line, row)) = area.rows().nth(lines.len()).zip(first) {
-                clickable(line, ClickTarget::Listed(0, row.facts.dir.display().to_string()));
+                // A click on a bar opens the volume's first log dir in the Volumes pane.
+                mark_clickable(line, ClickTarget::ListedRow(0, row.facts.dir.display().to_string()));
             }
             lines.extend(std::iter::once(bar).chain(trends.next()));
         }
-        lines.extend([hidden, legend].into_iter().flatten());
-        let gap = u16::from(left > usize::from(parts::MIN_CHART_HEIGHT) + 1);
+        lines.extend([hidden_line, legend].into_iter().flatten());
+        let gap = u16::from(free_rows > usize::from(parts::MIN_CHART_HEIGHT) + 1);
         let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
         let [top, middle] = Layout::vertical(rows).spacing(gap).areas(area);
         Paragraph::new(lines).render(top, buf);
-        self.pictures(worst, middle, buf);
+        self.render_detail(worst, middle, buf);
     }
 
     /// Draws the largest topics and the chart of one volume, under its name if there are several.
-    fn pictures(&self, volume: &VolumeSums, mut area: Rect, buf: &mut Buffer) {
+    fn render_detail(&self, volume: &VolumeSums, mut area: Rect, buf: &mut Buffer) {
         if self.state.view.volumes.volumes.len() > 1 {
             if area.height < 3 {
                 return;
@@ -121,23 +119,26 @@ impl Content<'_> {
             area = Prose::default().text(title, self.theme.title).render(area, buf);
         }
         if self.width >= CHART_WIDTH {
-            let projection = parts::projection(self.state, self.facts, volume);
-            parts::pictures(volume, projection, self.theme, area, buf);
+            let forecast = parts::volume_forecast(self.state, self.facts, volume);
+            parts::render_topics_and_history(volume, forecast, self.theme, area, buf);
         } else {
-            parts::largest(volume, self.theme, area, buf);
+            parts::render_largest_topics(volume, self.theme, area, buf);
         }
     }
 
     /// Returns the worst condition of a volume's log dirs, unless all are in order.
-    fn condition(&self, volume: &VolumeSums) -> Option<(Urgency, &'static str)> {
+    fn problem(&self, volume: &VolumeSums) -> Option<(Urgency, &'static str)> {
         let rows = volume.dirs(&self.facts.report);
         volumes::text::worst_condition(rows).filter(|(urgency, _)| *urgency != Urgency::Fine)
     }
 
+    fn is_in_danger(&self, volume: &VolumeSums) -> bool {
+        matches!(self.problem(volume), Some((Urgency::Danger, _)))
+    }
+
     /// Returns a key that is greater for a volume that needs more attention.
-    fn need(&self, volume: &VolumeSums) -> (bool, u64) {
-        let is_in_danger = matches!(self.condition(volume), Some((Urgency::Danger, _)));
-        (is_in_danger, volume.space.map_or(u64::MAX, |space| space.used_percent()))
+    fn urgency_key(&self, volume: &VolumeSums) -> (bool, u64) {
+        (self.is_in_danger(volume), volume.space.map_or(u64::MAX, |space| space.used_percent()))
     }
 
     /// Keeps the volumes that fit into `rows`, worst first, and returns a line that counts the others.
@@ -145,10 +146,10 @@ impl Content<'_> {
         if volumes.len() <= rows {
             return Vec::new();
         }
-        volumes.order_by_key(|volume| Reverse(self.need(volume)));
+        volumes.order_by_key(|volume| Reverse(self.urgency_key(volume)));
         let hidden = volumes.split_off(rows.saturating_sub(1).max(1).min(volumes.len()));
         let count = text::plural(hidden.len() as u64, "more volume", "more volumes");
-        let (text, style) = match hidden.iter().filter(|volume| self.need(volume).0).count() {
+        let (text, style) = match hidden.iter().filter(|volume| self.is_in_danger(volume)).count() {
             0 => (count, self.theme.text),
             bad => (format!("{count}, {bad} failed or full"), self.theme.danger),
         };
@@ -157,7 +158,7 @@ impl Content<'_> {
 
     fn label(&self, volume: &VolumeSums) -> String {
         let row = volume.dirs(&self.facts.report).next();
-        row.map_or_else(String::new, |row| volumes::text::volume_label(self.state.shown(), row))
+        row.map_or_else(String::new, |row| volumes::text::volume_label(self.state.world_on_screen(), row))
     }
 
     fn label_width(&self, volumes: &[&VolumeSums]) -> u16 {
@@ -166,7 +167,7 @@ impl Content<'_> {
     }
 
     /// Returns a line for each volume: its name, its bar, its usage and its condition.
-    fn bars(&self, volumes: &[&VolumeSums]) -> Vec<Line<'static>> {
+    fn bar_lines(&self, volumes: &[&VolumeSums]) -> Vec<Line<'static>> {
         let theme = self.theme;
         let numbers = |volume: &&VolumeSums| {
             let mut line = Line::default();
@@ -175,9 +176,9 @@ impl Content<'_> {
                 line.push_span(Span::styled(format!(" {percent:>3}%"), parts::usage_style(percent, theme)));
                 line.push_span(format!(" {:>9} free", text::bytes(space.free)));
             }
-            if let Some((urgency, word)) = self.condition(volume) {
+            if let Some((urgency, word)) = self.problem(volume) {
                 line.push_span(Span::styled(format!("  {word}"), theme.urgency(urgency)));
-            } else if let Some(forecast) = parts::projection(self.state, self.facts, volume) {
+            } else if let Some(forecast) = parts::volume_forecast(self.state, self.facts, volume) {
                 let style = theme.urgency(volumes::text::outlook_urgency(forecast));
                 // The line shows the usage already, so a steady volume needs only the word.
                 let is_steady = matches!(forecast.outlook, VolumeOutlook::Steady { .. });
@@ -194,15 +195,15 @@ impl Content<'_> {
             let label = cut_middle(&self.label(volume), label_width);
             let gap = " ".repeat(usize::from(label_width.saturating_sub(width(&label))) + 1);
             let mut spans = vec![Span::styled(label, theme.title), Span::raw(gap)];
-            spans.extend(parts::bar(volume, bar_width, theme));
+            spans.extend(parts::usage_bar(volume, bar_width, theme));
             spans.extend(numbers.spans);
             Line::from(spans)
         };
         volumes.iter().zip(numbers).map(line).collect()
     }
 
-    fn trend(&self, volume: &VolumeSums, indent: u16) -> Line<'static> {
-        let trend = parts::trend(volume, self.width.saturating_sub(indent), self.theme);
+    fn trend_line(&self, volume: &VolumeSums, indent: u16) -> Line<'static> {
+        let trend = parts::trend_spans(volume, self.width.saturating_sub(indent), self.theme);
         let mut line = Line::raw(" ".repeat(indent.into()));
         line.extend(trend.unwrap_or_default());
         line
