@@ -54,7 +54,7 @@ fn prompt(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpEr
     Err(OpError::refused("the change was not confirmed").code(ErrorCode::NotConfirmed).hint("Nothing was changed."))
 }
 
-/// Refuses `--apply` if the host's policy forbids it or nobody can confirm it. `like_kafka` is `--like-kafka`.
+/// Refuses `--apply` if the host's policy forbids it or it cannot be confirmed. `like_kafka` is `--like-kafka`.
 pub(super) fn check_apply_allowed(
     context: &Context,
     command: &str,

@@ -205,7 +205,7 @@ impl VolumeSpace {
 
 /// Returns the blocks that root may use, given the free blocks and those that any user may use.
 ///
-/// ext4 counts the blocks that it keeps for its metadata as free, so a full one shows up to 16 MiB that nobody can use.
+/// ext4 counts the blocks that it keeps for its metadata as free, so a full one shows up to 16 MiB that is unusable.
 fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
     let is_ext4 = rustix::fs::statfs(path).is_ok_and(|stat| u64::try_from(stat.f_type) == Ok(EXT_MAGIC));
     if !is_ext4 {

@@ -70,7 +70,7 @@ impl Deployment {
         }
     }
 
-    /// Tells the user how to stop `flow`. Pausing is not enough: a paused checkpoint connector goes on syncing groups.
+    /// Tells the user how to stop `flow`. Pausing is not enough: a paused checkpoint connector keeps syncing groups.
     pub(super) fn stop_instruction(self, flow: &FlowName) -> String {
         match self {
             Self::Dedicated | Self::Unknown => {

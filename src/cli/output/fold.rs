@@ -198,7 +198,7 @@ impl<'a> MarkedText<'a> {
                 continue;
             };
             let indent = line.text.len() - line.text.trim_start_matches(' ').len();
-            // A run that goes on replaces its count, which is the last line of the page.
+            // A run that continues replaces its count, which is the last line of the page.
             let run = match current_run.take() {
                 Some(run) if run.list == list => {
                     page.pop();

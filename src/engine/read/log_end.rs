@@ -142,7 +142,7 @@ impl SegmentTail<'_> {
                         return Ok(end);
                     }
                 }
-                // A first batch that lies below the base offset cannot belong to this segment.
+                // A first batch that is below the base offset cannot belong to this segment.
                 NextBatch::Valid { size, next_offset, header }
                     if end.valid_len > start || next_offset > self.base_offset =>
                 {

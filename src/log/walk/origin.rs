@@ -69,7 +69,7 @@ enum RunOrigin {
 struct RunEdge {
     end: u64,
     next: Option<BatchHeader>,
-    /// Whether the run goes on after these bytes, because they are at most one damaged batch.
+    /// Whether the run continues after these bytes, because they are at most one damaged batch.
     continues_run: bool,
     /// Whether the damage needs no foreign bytes as its cause: it is one batch, a zeroed sector or a torn end.
     is_explained: bool,
@@ -472,7 +472,7 @@ pub(super) fn is_spliced(
     })
 }
 
-/// Checks whether the sector at `start` goes on with neither zeros nor the header of a batch from `expected`.
+/// Checks whether the sector at `start` continues with neither zeros nor the header of a batch from `expected`.
 fn is_garbled(source: &mut impl SegmentSource, start: u64, header: &BatchHeader, expected: Offset) -> bool {
     let rest = source.read(start, SECTOR - start % SECTOR);
     let gap = header.base_offset.0.saturating_sub(expected.0);

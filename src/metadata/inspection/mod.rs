@@ -215,7 +215,7 @@ impl LogInspection {
         self.loads_all_up_to(Offset::ZERO) && self.file_beyond_end.is_none()
     }
 
-    /// Returns whether the log goes on after the newest snapshot, but with an older epoch. That is left by a follower
+    /// Returns whether the log continues after the newest snapshot, but with an older epoch. That is left by a follower
     /// that stopped between downloading a snapshot and emptying its log. Kafka empties such a log at startup.
     fn has_outdated_log(&self) -> bool {
         let (Some(newest), Some((epoch, _))) = (self.snapshots.last(), &self.highest_epoch) else { return false };

@@ -101,7 +101,7 @@ pub(crate) fn check_plan(
     plan: &RecoveryPlan,
     yes_to_all: bool,
 ) -> Result<(), GateRefusal> {
-    // A plan beside a running broker changes Kafka's files only in offline log dirs, but other files anywhere.
+    // While the broker runs, a plan changes Kafka's files only in offline log dirs, but other files anywhere.
     if !plan.beside_broker {
         check_stopped(host)?;
     } else if !plan.is_outside_only() {

@@ -257,7 +257,7 @@ fn with_space_for_copy(log: &RetainedLog, mut steps: Vec<AdviceStep>) -> Vec<Adv
     steps
 }
 
-/// Returns the step that lowers `max.compaction.lag.ms`. `effect` starts a sentence that goes on with "is older than".
+/// Returns the step that lowers `max.compaction.lag.ms`. `effect` starts a sentence, and "is older than" follows.
 fn smaller_lag_step(log: &RetainedLog, effect: &str) -> AdviceStep {
     let lag = advised_compaction_lag(&log.limits);
     let assignment = format!("max.compaction.lag.ms={lag}");

@@ -134,7 +134,7 @@ impl LastStop {
     }
 
     /// Replaces the last stop with a timeout of systemd. `problem` describes it, and is kept as a warning only if that
-    /// timeout `still_applies`, because nobody has raised it since.
+    /// timeout `still_applies`, which means that it has not been raised.
     pub(crate) fn set_timeout(&mut self, timeout: UnitTimeout, source: String, problem: &Problem, still_applies: bool) {
         let change = if still_applies { "" } else { " That limit no longer applies." };
         self.at = Some(timeout.expired_at.rfc3339());

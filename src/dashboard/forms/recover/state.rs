@@ -49,7 +49,7 @@ impl RepairChoice {
 /// What replaces a form in [`RecoverStage::Scanning`], once krescue's automatic check of the broker has a result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum AfterCheck {
-    /// The form stays open, and goes on to the repairs.
+    /// The form stays open, and then shows the repairs.
     #[default]
     Stay,
     /// The action that the check recommends next, such as a cleanup.

@@ -197,7 +197,7 @@ fn is_leader(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option
         return Some(row.leader? == node_id);
     }
     let is_sole_replica = log.placement.is_some_and(|placement| placement.replicas == 1);
-    // The only replica of a partition has nobody to follow.
+    // The only replica of a partition has no leader to follow.
     log.leads.filter(|leads| *leads || !is_sole_replica)
 }
 

@@ -1,4 +1,4 @@
-//! What the threads send to the event loop. An `Event` goes on to the screen's state. The other messages carry what
+//! What the threads send to the event loop. An `Event` is passed to the screen's state. The other messages carry what
 //! only the loop keeps, such as the opened broker (`Host`).
 //!
 //! An *inspection* opens the broker and lists its log dirs, and the *check* is the automatic `krescue preflight` after

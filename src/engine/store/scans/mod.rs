@@ -5,7 +5,7 @@
 //!
 //! - A *stored scan* is written while a plan is made. It is valid for one version of the file, on one mount, with one
 //!   release of krescue and one pair of index settings. It is not synced, because it does not count after a reboot.
-//! - A *saved scan* is written after a sync by `prescan`, the service that scans beside a running broker. It outlasts
+//! - A *saved scan* is written after a sync by `prescan`, the service that scans while the broker runs. It outlasts
 //!   appends and reboots while the checks in `proof` pass.
 //!
 //! The *ledger* notes for the report whether each saved scan was used. A *checkpoint* is one entry of a record.
