@@ -15,8 +15,7 @@ use super::mounts::device_and_inode;
 use super::ownership::NewOwner;
 use super::session::check_writable;
 use super::storage::Storage;
-
-pub(crate) const LOCK_FILE: &str = ".lock";
+use crate::format::file_name::LOCK;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LockState {
@@ -63,7 +62,7 @@ impl LogDirLock {
 
     /// Works like [`Self::acquire`], and creates a missing lock file for `owner`.
     pub(crate) fn acquire_for(storage: &dyn Storage, dir: &Path, owner: NewOwner) -> Result<Self, LockError> {
-        let path = dir.join(LOCK_FILE);
+        let path = dir.join(LOCK);
         check_writable(DiskAction::Lock, &path)?;
         if matches!(storage.stat(&path), Err(error) if error.is_not_found()) {
             storage.write_file(&path, b"", &owner.for_new_file(dir)?)?;
@@ -92,7 +91,7 @@ impl LogDirLock {
 
 /// Returns the state of a log dir's lock without acquiring it or changing the file.
 pub fn lock_state(dir: &Path) -> Result<LockState, DiskError> {
-    let path = dir.join(LOCK_FILE);
+    let path = dir.join(LOCK);
     let state = run_guarded(GuardLevel::Remote, DiskAction::Open, &path, state_of_path);
     state.map_err(DiskError::of(DiskAction::Open, &path))?
 }
@@ -140,21 +139,21 @@ mod tests {
     fn a_lock_keeps_a_second_holder_out_and_leaves_the_file() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(lock_state(dir.path()).unwrap(), LockState::Free);
-        assert!(!dir.path().join(LOCK_FILE).exists());
+        assert!(!dir.path().join(LOCK).exists());
         let lock = LogDirLock::acquire(&RealStorage, dir.path()).unwrap();
         assert!(matches!(lock_state(dir.path()).unwrap(), LockState::Held { .. }));
         let second = LogDirLock::acquire(&RealStorage, dir.path());
         assert!(matches!(second, Err(LockError::Held { .. })));
         drop(lock);
         assert_eq!(lock_state(dir.path()).unwrap(), LockState::Free);
-        assert!(dir.path().join(LOCK_FILE).exists());
+        assert!(dir.path().join(LOCK).exists());
     }
 
     #[test]
     fn a_lock_of_another_process_is_seen_with_its_pid() {
         // A POSIX lock, as Java takes it, held by a Python child: skipped where there is no Python.
         let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join(LOCK_FILE);
+        let path = dir.path().join(LOCK);
         std::fs::write(&path, b"").unwrap();
         let script = "import fcntl,sys\nf=open(sys.argv[1],'r+')\nfcntl.lockf(f,fcntl.LOCK_EX)\nprint('held',flush=True)\nsys.stdin.read()";
         let Ok(mut child) = std::process::Command::new("python3")

@@ -44,7 +44,7 @@ pub(crate) use hang::{
 };
 pub(crate) use links::{check_container_links, refuse_links_below};
 pub(crate) use listing::PackedListing;
-pub(crate) use lock::{LOCK_FILE, LockError};
+pub(crate) use lock::LockError;
 pub(crate) use log_dir::{CHECK_LOG_DIRS_HINT, LogDirListing, NamedBy, SubDir, is_log_dir, not_a_log_dir_text};
 pub(crate) use mount_history::{FileTimes, MountHistory, is_written_out};
 #[cfg(feature = "testing")]

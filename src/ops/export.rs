@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use super::offline::backups;
 use super::{Context, ErrorCode, OpError};
-use crate::disk::{DeletedSegment, DiskEntryKind, DiskError, HeldSegments, LOCK_FILE, RealStorage, Storage as _};
+use crate::disk::{DeletedSegment, DiskEntryKind, DiskError, HeldSegments, RealStorage, Storage as _};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
-use crate::format::file_name::{DirName, PARTITION_METADATA};
+use crate::format::file_name::{DirName, LOCK, PARTITION_METADATA};
 use crate::host::log_dirs::check_log_dirs_with_timeout;
 use crate::host::{BrokerCandidate, broker_state_of, find_candidates, only_candidate, topic_settings};
 use crate::present::text::{plural, rate};
@@ -251,7 +251,7 @@ impl ExportSelection {
             self.rate = Some(limit.value);
             return;
         }
-        let log_dirs: Vec<PathBuf> = folders.into_iter().filter(|dir| dir.join(LOCK_FILE).exists()).collect();
+        let log_dirs: Vec<PathBuf> = folders.into_iter().filter(|dir| dir.join(LOCK).exists()).collect();
         let candidate = candidate.unwrap_or_else(|| broker_with_dirs(&log_dirs));
         if !log_dirs.is_empty() && !broker_state_of(&candidate, &log_dirs).is_down() {
             self.rate = Some(limit.value);

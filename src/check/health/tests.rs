@@ -30,6 +30,10 @@ fn answered(answer: &ClusterHealth) -> HealthFacts<'_> {
     HealthFacts { cluster: ClusterAnswer::Current(answer), sources, ..HealthFacts::default() }
 }
 
+fn log_dir(state: LogDirState, free: Option<u64>, pressure: Option<Pressure>) -> DirHealthSample {
+    DirHealthSample { path: "/d".into(), name: "d".into(), state, free, pressure }
+}
+
 fn in_sync() -> ClusterHealth {
     ClusterHealth { node_id: Some(1), membership: Membership::Active, ..ClusterHealth::default() }
 }
@@ -140,13 +144,7 @@ fn a_filling_volume_needs_attention_whatever_the_verdict_names() {
     for (free, is_filling) in [(3 << 30, true), (60 << 30, false)] {
         let space = SpaceFacts { total: 100 << 30, free, free_root: free, inodes: None, free_inodes: None };
         let pressure = Some(Pressure::assess(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
-        let dir = DirHealthSample {
-            path: "/d".into(),
-            name: "d".into(),
-            state: LogDirState::Online,
-            free: Some(free),
-            pressure,
-        };
+        let dir = log_dir(LogDirState::Online, Some(free), pressure);
         for answer in [in_sync(), lagging(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
             let health = judge_health(&HealthFacts { dirs: vec![dir.clone()], ..answered(&answer) }, None);
             assert_eq!(health.needs_attention, is_filling, "{health:?}");
@@ -182,13 +180,7 @@ fn a_fenced_broker_outranks_the_under_replication_that_follows_from_it() {
 
 #[test]
 fn the_preflight_rules_overrule_the_measured_space() {
-    let dir = DirHealthSample {
-        path: "/d".into(),
-        name: "d".into(),
-        state: LogDirState::Online,
-        free: Some(0),
-        pressure: None,
-    };
+    let dir = log_dir(LogDirState::Online, Some(0), None);
     let answer = in_sync();
     let facts = HealthFacts { dirs: vec![dir], ..answered(&answer) };
     assert_eq!(judge_health(&facts, None).label, VerdictLabel::DiskFull);
@@ -205,13 +197,7 @@ fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_
     ] {
         let space = SpaceFacts { total: 1 << 40, free, free_root: free, inodes: None, free_inodes: None };
         let pressure = Some(Pressure::assess(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
-        let dir = DirHealthSample {
-            path: "/d".into(),
-            name: "d".into(),
-            state: LogDirState::Online,
-            free: Some(free),
-            pressure,
-        };
+        let dir = log_dir(LogDirState::Online, Some(free), pressure);
         let facts =
             HealthFacts { phase: ProcessPhase::Launching, startup_check, dirs: vec![dir], ..HealthFacts::default() };
         assert_eq!(judge_health(&facts, None).label, label);
@@ -239,13 +225,7 @@ fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_
 #[test]
 fn a_restart_waits_for_a_dead_peer() {
     for (dead_peer, restarts) in [(None, true), (Some(3), false)] {
-        let dir = DirHealthSample {
-            path: "/d".into(),
-            name: "d".into(),
-            state: LogDirState::Offline,
-            free: None,
-            pressure: None,
-        };
+        let dir = log_dir(LogDirState::Offline, None, None);
         let answer = ClusterHealth { dead_peer, under_replicated: 1, ..in_sync() };
         let step = health_step(&judge_health(&HealthFacts { dirs: vec![dir], ..answered(&answer) }, None));
         assert_eq!(step.kind == StepKind::RepairDisk { is_offline: true }, restarts);

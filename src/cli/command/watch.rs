@@ -150,7 +150,7 @@ impl StartupJson {
                 }
                 for trouble in &report.troubles {
                     let event = TroubleText::of(trouble);
-                    json.write_line(&JsonLine::BootFinding(trouble_line(trouble, &event)))?;
+                    json.write_line(&JsonLine::StartupFinding(trouble_line(trouble, &event)))?;
                 }
                 Ok(())
             }

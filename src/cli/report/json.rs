@@ -47,7 +47,7 @@ pub(crate) enum JsonLine<'a> {
     Problem(Box<ProblemLine<'a>>),
     /// A problem during a startup.
     #[serde(rename = "finding")]
-    BootFinding(StartupFindingLine<'a>),
+    StartupFinding(StartupFindingLine<'a>),
     /// The progress of a move that the running broker performs.
     #[serde(rename = "progress")]
     Moving(MovingLine),
@@ -291,7 +291,7 @@ impl<'a> JsonReport<'a> {
             text,
             next,
         };
-        self.write_line(&JsonLine::BootFinding(line))
+        self.write_line(&JsonLine::StartupFinding(line))
     }
 
     pub(crate) fn end_with_plan(&mut self, plan: &RecoveryPlan, summary: &RunSummary) -> io::Result<()> {

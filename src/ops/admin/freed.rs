@@ -171,7 +171,7 @@ impl FreedWatch {
         };
         // Read all partitions (`None`), and never cancel (`|| true`). If no broker answers, the files' values count.
         let reported = running_logs::query_reported_logs(client, broker, host).await.ok();
-        let mut retention = read_logs(context, host, (None, reported.as_ref()), Extent::Everything, &|| true)?.host;
+        let mut retention = read_logs(context, host, None, reported.as_ref(), Extent::Everything, &|| true)?.host;
         // The command may have waited for minutes, so its start time is too old. `WhatIf::default()` changes no limit.
         retention.now = context.current_time();
         let judged = retention.judge(WhatIf::default(), &WhatIfScope::Host);

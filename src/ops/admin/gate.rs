@@ -267,7 +267,7 @@ fn missing_on_this_host(
     let hosts = candidates.filter_map(|candidate| Host::open(context, candidate, HostAccess::METADATA).ok());
     let hosts = hosts.filter(|host| !host.broker_state.is_down() && host.identity.cluster_id.as_deref() == cluster_id);
     // Read `partitions` from the files alone (`None`: no brokers' answers), and never cancel (`|| true`).
-    let read = |host: Host| read_logs(context, &host, (Some(partitions.clone()), None), Extent::Everything, &|| true);
+    let read = |host: Host| read_logs(context, &host, Some(partitions.clone()), None, Extent::Everything, &|| true);
     let mut volumes: BTreeMap<_, Vec<RetainedLog>> = BTreeMap::new();
     for mut log in hosts.filter_map(|host| read(host).ok()).flat_map(|read| read.host.logs) {
         Arc::make_mut(&mut log.config).file_delete_delay_ms.value = delay_ms;

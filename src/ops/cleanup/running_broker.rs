@@ -243,7 +243,7 @@ fn read_large_compacted_topics(
         return Ok(HashMap::new());
     }
     // Read these partitions from the files alone (`None`: no brokers' answers), and never cancel (`|| true`).
-    let full_facts = read_logs(context, host, (Some(selection), None), Extent::Everything, &|| true)?.host.logs;
+    let full_facts = read_logs(context, host, Some(selection), None, Extent::Everything, &|| true)?.host.logs;
     let mut full_facts: HashMap<_, _> =
         full_facts.into_iter().map(|log| (partition_dir(&log.facts), log.facts)).collect();
     for log in logs.iter_mut() {

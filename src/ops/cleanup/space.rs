@@ -309,7 +309,7 @@ fn cleaner_shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_re
     let selection: BTreeSet<_> =
         partitions.iter().filter(is_compacted).filter_map(|log| log.parsed_name.partition().cloned()).collect();
     // Read these partitions from the files alone (`None`: no brokers' answers), and never cancel (`|| true`).
-    let read = read_logs(host.context(), host, (Some(selection), None), Extent::Everything, &|| true).ok()?;
+    let read = read_logs(host.context(), host, Some(selection), None, Extent::Everything, &|| true).ok()?;
     let mut logs = read.host.logs;
     logs.retain(|log| volume.has_dir(&log.facts.log_dir) && FirstRuns::predict(log, host.context().now).is_some());
     logs.order_by_cached_key(|log| Reverse(log.facts.bytes()));

@@ -301,7 +301,7 @@ fn local_logs(context: &Context, host: &Host, limit: &PendingLimit) -> BTreeMap<
         partitions_in(&host.log_dirs).into_iter().filter(|partition| partition.topic == limit.topic).collect();
     // Read as far as `limit` needs, from the files alone (`None`: no brokers' answers), and never cancel (`|| true`).
     let extent = Extent::Cleanup(&[], limit.what_if(), LogEndNeed::Now);
-    let Ok(on_disk) = read_logs(context, host, (Some(partitions), None), extent, &|| true).map(|logs| logs.host) else {
+    let Ok(on_disk) = read_logs(context, host, Some(partitions), None, extent, &|| true).map(|logs| logs.host) else {
         return BTreeMap::new();
     };
     let without_limit = on_disk.judge(WhatIf::default(), &WhatIfScope::Host);

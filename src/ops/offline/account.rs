@@ -181,7 +181,7 @@ impl<'a> AccountBuilder<'a> {
         }
         // Read all partitions, without brokers' answers (the two `None`s), and never cancel (`|| true`).
         let extent = Extent::NextPass(Some(plan));
-        let read_now = || read_logs(self.context, self.host, (None, None), extent, &|| true);
+        let read_now = || read_logs(self.context, self.host, None, None, extent, &|| true);
         let Ok(host_logs) = host_logs.map_or_else(read_now, Ok) else {
             account.unchecked.insert(Unchecked::Retention);
             return (account, Vec::new());

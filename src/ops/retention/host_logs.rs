@@ -169,7 +169,7 @@ pub(crate) fn ask_brokers_and_read_logs(
 ) -> Result<HostLogs, OpError> {
     let answer = ReportedLogs::query_if_bootstrap(context, host);
     let live = answer.as_ref().and_then(|answer| answer.as_ref().ok());
-    let mut read = read_logs(context, host, (selection, live), extent, &|| true)?;
+    let mut read = read_logs(context, host, selection, live, extent, &|| true)?;
     if let Some(Err(error)) = answer {
         let why = error.in_one_line();
         read.findings.push((None, cluster_unreachable_warning(&why)));
@@ -183,7 +183,8 @@ pub(crate) fn ask_brokers_and_read_logs(
 pub(crate) fn read_logs(
     context: &Context,
     host: &Host,
-    (selection, live): (Option<BTreeSet<TopicPartition>>, Option<&ReportedLogs>),
+    selection: Option<BTreeSet<TopicPartition>>,
+    live: Option<&ReportedLogs>,
     extent: Extent<'_>,
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<HostLogs, OpError> {

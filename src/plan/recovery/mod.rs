@@ -115,8 +115,6 @@ impl Recovery {
         reason = "not an iterator: it returns the same request until the data is supplied"
     )]
     pub fn next(&mut self) -> Need {
-        // A phase borrows `self` while it mutates the state, so the state is swapped out for each phase.
-        let mut state = RecoveryState::default();
         while self.early_verdict.is_none() && self.state.phase != RecoveryPhase::Done {
             if let Some(need) = self.next_pending_need() {
                 return need;
@@ -125,7 +123,8 @@ impl Recovery {
             if self.state.phase == RecoveryPhase::Compare && self.must_replan_to_leave() {
                 self.replan_to_leave();
             }
-            std::mem::swap(&mut self.state, &mut state);
+            // A phase borrows `self` while it mutates the state, so the state is taken out for each phase.
+            let mut state = std::mem::take(&mut self.state);
             let mark = state.mark();
             let phase = state.phase;
             let result = match phase {
@@ -139,7 +138,7 @@ impl Recovery {
             if matches!(result, Err(Interrupt::Need(_) | Interrupt::Needs(_))) {
                 state.roll_back(mark);
             }
-            std::mem::swap(&mut self.state, &mut state);
+            self.state = state;
             match result {
                 Ok(()) => {
                     for base in std::mem::take(&mut self.state.stale_scans) {

@@ -4,7 +4,7 @@
 //! data.
 
 use std::collections::BTreeSet;
-use std::mem::swap;
+use std::mem::take;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::ops::Range;
 use std::sync::Arc;
@@ -138,30 +138,49 @@ impl RecoveryState {
         self.segments.mark();
         self.summaries.mark();
         self.scanned_on_open.mark();
-        let mut large_parts = Self::default();
-        self.swap_large_parts(&mut large_parts);
-        let small_parts = self.clone();
-        self.swap_large_parts(&mut large_parts);
-        RollbackPoint { small_parts, finding_count: self.findings.len() }
+        RollbackPoint { small_parts: self.small_parts(), finding_count: self.findings.len() }
+    }
+
+    /// Returns a copy in which the large parts are empty.
+    fn small_parts(&self) -> Self {
+        Self {
+            dir: VirtualDir::default(),
+            segments: UndoMap::default(),
+            summaries: UndoMap::default(),
+            scanned_on_open: UndoMap::default(),
+            findings: Vec::new(),
+            log_files: Arc::clone(&self.log_files),
+            epochs: Arc::clone(&self.epochs),
+            listed_snapshots: Arc::clone(&self.listed_snapshots),
+            loaded_snapshots: self.loaded_snapshots.clone(),
+            empty_snapshots: self.empty_snapshots.clone(),
+            loss: self.loss.clone(),
+            truncation: self.truncation.clone(),
+            incomplete_swaps: self.incomplete_swaps.clone(),
+            swap_range: self.swap_range.clone(),
+            split_bases: self.split_bases.clone(),
+            pieces: self.pieces.clone(),
+            stale_scans: self.stale_scans.clone(),
+            last_compared: self.last_compared.clone(),
+            ..*self
+        }
     }
 
     /// Reverts all changes since `mark`, which must be the latest one. Findings are append-only.
-    pub(super) fn roll_back(&mut self, mut mark: RollbackPoint) {
+    pub(super) fn roll_back(&mut self, mark: RollbackPoint) {
         self.dir.roll_back();
         self.segments.roll_back();
         self.summaries.roll_back();
         self.scanned_on_open.roll_back();
         self.findings.truncate(mark.finding_count);
-        self.swap_large_parts(&mut mark.small_parts);
-        *self = mark.small_parts;
-    }
-
-    fn swap_large_parts(&mut self, other: &mut Self) {
-        swap(&mut self.dir, &mut other.dir);
-        swap(&mut self.segments, &mut other.segments);
-        swap(&mut self.summaries, &mut other.summaries);
-        swap(&mut self.scanned_on_open, &mut other.scanned_on_open);
-        swap(&mut self.findings, &mut other.findings);
+        *self = Self {
+            dir: take(&mut self.dir),
+            segments: take(&mut self.segments),
+            summaries: take(&mut self.summaries),
+            scanned_on_open: take(&mut self.scanned_on_open),
+            findings: take(&mut self.findings),
+            ..mark.small_parts
+        };
     }
 
     /// Returns the base offset and the length of each segment after `base`.

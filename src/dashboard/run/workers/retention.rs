@@ -38,7 +38,7 @@ pub(crate) fn read_retention(
         };
         let earlier: Vec<_> = earlier.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts).collect();
         // `None` selects all partitions. The reading stops early once the dashboard has closed.
-        let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Reusing(&earlier), &is_dashboard_open);
+        let read = read_logs(&context, &host, None, answer.as_ref(), Extent::Reusing(&earlier), &is_dashboard_open);
         let read = read.map(|mut read| {
             read.sources.silence = failure;
             add_cleaner_facts(&host, &mut read.host);
