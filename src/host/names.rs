@@ -18,6 +18,7 @@ use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
 use crate::plan::cleanup::RowName;
 use crate::present::partition_text::MAX_NAMES;
+use crate::present::volumes::dir_labels;
 use crate::terms::{CommandLine, TopicPartition, limits, shell};
 
 /// The partitions that the command line has selected, and its short arguments, if one of them named a whole topic. A
@@ -98,9 +99,18 @@ fn broker_log_dirs(context: &Context) -> Option<Vec<PathBuf>> {
     Some(find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value)
 }
 
-/// Returns the broker's log dirs whose paths end in `name`, such as `data1` or `disk1/kafka`.
+/// Returns the broker's log dirs that `name` stands for. That is the end of a path, such as `disk1/kafka`, or the label
+/// that the dashboard shows, such as `disk1`.
 pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
-    broker_log_dirs(context).into_iter().flatten().filter(|dir| dir.ends_with(name)).collect()
+    let Ok(candidate) = find_candidates(context).and_then(only_candidate) else {
+        return Vec::new();
+    };
+    // The labels also tell a separate metadata dir from the log dirs.
+    let log_dirs = &candidate.broker.log_dirs.value;
+    let metadata_dir = candidate.broker.metadata_dir().filter(|dir| !log_dirs.contains(dir));
+    let all_dirs: Vec<PathBuf> = log_dirs.iter().chain(metadata_dir).cloned().collect();
+    let labelled = log_dirs.iter().cloned().zip(dir_labels(&all_dirs));
+    labelled.filter(|(dir, label)| dir.ends_with(name) || Path::new(label) == name).map(|(dir, _)| dir).collect()
 }
 
 pub(crate) fn only_log_dir(context: &Context) -> Option<PathBuf> {

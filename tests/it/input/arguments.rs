@@ -57,6 +57,26 @@ fn a_percentage_to_free_is_one_of_the_volumes_size() {
 }
 
 #[test]
+fn a_log_dir_is_named_as_the_dashboard_labels_it() {
+    let broker = crashed_broker();
+    let mut dirs = Vec::new();
+    for (old, disk) in [("data1", "disks/a"), ("data2", "disks/b")] {
+        let dir = broker.path(disk).join("kafka");
+        fs::create_dir_all(broker.path(disk)).unwrap();
+        fs::rename(broker.path(old), &dir).unwrap();
+        dirs.push(dir.display().to_string());
+    }
+    broker.write("server.properties", format!("{}\nlog.dirs={}\n", broker.config(), dirs.join(",")));
+    let free_on = |name: &str| broker.run(&["cleanup", "--free", "1K", "--on", name, "--quarantine", "none", "--json"]);
+    for name in ["b", "b/kafka"] {
+        let ran = free_on(name);
+        assert!(ran.err.contains(&format!("--on {}", dirs[1])), "{name}: {}", ran.err);
+    }
+    free_on("kafka").exits(2);
+    free_on("c").exits(2);
+}
+
+#[test]
 fn a_date_without_dashes_is_refused_and_a_small_number_is_named_as_milliseconds() {
     let home = tempfile::tempdir().unwrap();
     run(home.path(), &["--now", "20261130", "jobs"]).exits(2);

@@ -44,6 +44,7 @@ use crate::present::offline::repair_options::PartitionRepairs;
 use crate::present::offline::request::partition_of_dir;
 use crate::present::prescan::CrashCost;
 use crate::present::startup::last_stop::LastStop;
+use crate::present::volumes::dir_labels;
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Starts of the broker's process within this many ms belong to one crash loop.
@@ -457,26 +458,6 @@ struct VerdictParts {
     damage: Option<DiskDamage>,
 }
 
-/// Returns the shortest unique end of each path, without the end that all share: `disk1` for `/disk1/kafka`.
-fn dir_labels(paths: &[PathBuf]) -> Vec<String> {
-    let mut all: Vec<Vec<_>> =
-        paths.iter().map(|path| path.iter().map(|part| part.to_string_lossy()).collect()).collect();
-    // Drop the last components that all paths share, but leave each path one component besides the root.
-    while all.len() > 1
-        && all.iter().all(|parts| parts.len() > 2 && parts.last() == all.first().and_then(|first| first.last()))
-    {
-        for parts in &mut all {
-            parts.pop();
-        }
-    }
-    let label = |parts: &Vec<_>| {
-        let mut ends = (0..parts.len()).rev().filter_map(|start| parts.get(start..));
-        let unique = ends.find(|end| all.iter().filter(|other| other.ends_with(end)).count() == 1);
-        unique.unwrap_or(parts).join("/").replace("//", "/")
-    };
-    all.iter().map(label).collect()
-}
-
 /// Keeps a crash loop on screen as one steady state, although its broker is down, starting and failing by turns.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct CrashLoopWatch {
@@ -527,19 +508,4 @@ pub(crate) struct CrashLoop {
     /// The command that stops the broker's service, and so ends the loop.
     pub(crate) stop_command: Option<String>,
     pub(crate) seen_at: Timestamp,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_label_is_the_part_that_differs() {
-        let of = |paths: &[&str]| dir_labels(&paths.iter().map(PathBuf::from).collect::<Vec<_>>());
-        assert_eq!(of(&["/var/lib/kafka/data"]), ["data"]);
-        assert_eq!(of(&["/srv/data1", "/srv/data2"]), ["data1", "data2"]);
-        assert_eq!(of(&["/mnt/disk1/vol/kafka-logs", "/mnt/disk2/vol/kafka-logs"]), ["disk1", "disk2"]);
-        assert_eq!(of(&["/a/kafka", "/b/kafka", "/b/meta"]), ["a/kafka", "b/kafka", "meta"]);
-        assert_eq!(of(&["/kafka", "/b/kafka"]), ["/kafka", "b/kafka"]);
-    }
 }
