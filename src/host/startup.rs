@@ -292,6 +292,7 @@ fn config_facts(host: &Host, metadata_dir: Option<PathBuf>, is_kraft: bool) -> C
             SettingSource::File { line, .. } => Some(*line),
             _ => None,
         },
+        has_default_log_dir: broker.log_dirs.source == SettingSource::Default,
         ports: Vec::new(),
         controllers: Vec::new(),
         dedupe_buffer: dedupe_buffer(broker),

@@ -88,6 +88,15 @@ pub(super) fn check_log_dirs(facts: &StartupFacts) -> Vec<Problem> {
                 problems.extend(temporary_storage_problem(dir));
                 continue;
             }
+            // The data is probably elsewhere, so formatting this dir would start an empty broker.
+            DirListing::Missing if facts.config.has_default_log_dir && dir.has_logs => (
+                if facts.config.is_kraft() { StartupEffect::Exits } else { StartupEffect::FailsLater },
+                "The log dir does not exist. It is Kafka's default, because Kafka finds no log.dirs in the configuration."
+                    .to_owned(),
+                "Set log.dirs to the directories with the broker's data. If the file has that setting, correct its \
+                 spelling, or save the file as UTF-8 without a byte order mark."
+                    .to_owned(),
+            ),
             DirListing::Missing if facts.config.is_kraft() => (
                 StartupEffect::Exits,
                 "The log dir does not exist. Kafka will exit with \"No `meta.properties` found\".".to_owned(),
@@ -193,8 +202,21 @@ pub(super) fn check_mount_options(facts: &StartupFacts) -> Vec<Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::preflight::facts::LogDirVolume;
+    use crate::plan::preflight::facts::{LogDirVolume, MetadataStore};
     use crate::plan::preflight::testing::{facts, log_dir};
+
+    #[test]
+    fn only_a_log_dir_that_the_configuration_names_may_be_formatted() {
+        for has_default_log_dir in [false, true] {
+            let missing = LogDirFacts { listing: DirListing::Missing, ..log_dir("/tmp/kafka-logs", false, Vec::new()) };
+            let mut facts = facts(vec![missing]);
+            facts.config.metadata = MetadataStore::Quorum;
+            facts.config.has_default_log_dir = has_default_log_dir;
+            let [problem] = check_log_dirs(&facts).try_into().unwrap();
+            assert_eq!(problem.at_startup, StartupEffect::Exits);
+            assert_eq!(problem.finding.next.contains("kafka-storage.sh format"), !has_default_log_dir, "{problem:?}");
+        }
+    }
 
     #[test]
     fn risky_mount_options_are_reported() {
