@@ -292,7 +292,10 @@ fn config_facts(host: &Host, metadata_dir: Option<PathBuf>, is_kraft: bool) -> C
             SettingSource::File { line, .. } => Some(*line),
             _ => None,
         },
-        has_default_log_dir: broker.log_dirs.source == SettingSource::Default,
+        default_log_dir: match &broker.log_dirs.source {
+            SettingSource::Default => broker.log_dirs.value.first().cloned(),
+            _ => None,
+        },
         ports: Vec::new(),
         controllers: Vec::new(),
         dedupe_buffer: dedupe_buffer(broker),

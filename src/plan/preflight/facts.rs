@@ -52,8 +52,8 @@ pub(crate) struct ConfigFacts {
     pub metadata: MetadataStore,
     /// The 1-based line number of `log.dirs`.
     pub log_dirs_line: Option<usize>,
-    /// Whether the configuration names no log dir, so that Kafka uses its default.
-    pub has_default_log_dir: bool,
+    /// Kafka's default log dir, if the configuration names none.
+    pub default_log_dir: Option<PathBuf>,
     pub ports: Vec<PortFacts>,
     /// The configured controllers. Empty if they were not probed.
     pub controllers: Vec<ControllerFacts>,

@@ -89,7 +89,7 @@ pub(super) fn check_log_dirs(facts: &StartupFacts) -> Vec<Problem> {
                 continue;
             }
             // The data is probably elsewhere, so formatting this dir would start an empty broker.
-            DirListing::Missing if facts.config.has_default_log_dir && dir.has_logs => (
+            DirListing::Missing if facts.config.default_log_dir.as_ref() == Some(&dir.path) => (
                 if facts.config.is_kraft() { StartupEffect::Exits } else { StartupEffect::FailsLater },
                 "The log dir does not exist. It is Kafka's default, because Kafka finds no log.dirs in the configuration."
                     .to_owned(),
@@ -207,14 +207,14 @@ mod tests {
 
     #[test]
     fn only_a_log_dir_that_the_configuration_names_may_be_formatted() {
-        for has_default_log_dir in [false, true] {
+        for is_default in [false, true] {
             let missing = LogDirFacts { listing: DirListing::Missing, ..log_dir("/tmp/kafka-logs", false, Vec::new()) };
             let mut facts = facts(vec![missing]);
             facts.config.metadata = MetadataStore::Quorum;
-            facts.config.has_default_log_dir = has_default_log_dir;
+            facts.config.default_log_dir = is_default.then(|| "/tmp/kafka-logs".into());
             let [problem] = check_log_dirs(&facts).try_into().unwrap();
             assert_eq!(problem.at_startup, StartupEffect::Exits);
-            assert_eq!(problem.finding.next.contains("kafka-storage.sh format"), !has_default_log_dir, "{problem:?}");
+            assert_eq!(problem.finding.next.contains("kafka-storage.sh format"), !is_default, "{problem:?}");
         }
     }
 
